@@ -25,7 +25,7 @@ help:
 	@echo "make test    run the fast tests; a selection: ARGS='tests/unit -k config'"
 	@echo ""
 	@echo "make test-slow  run the slow tests; a selection: SUBJECT='voice cluster'"
-	@echo "make quick   run tests that need Python only: ARGS='tests/unit/test_config.py'"
+	@echo "make quick   run tests that need Python only: ARGS='tests/unit/server/test_config.py'"
 	@echo "make format  format the Python code"
 	@echo "make check   check format, lint, style and types"
 	@echo "make tables  write the generated pages of the documentation"
@@ -76,7 +76,7 @@ test-slow: $(DEV) $(WEB)
 	@$(BIN)/pytest -q --tier=slow --retry-alone $(SUBJECT:%=--subject=%) $(or $(ARGS),-n 5)
 
 quick: $(DEV)
-	@$(BIN)/pytest -q --tier=fast $(or $(ARGS),tests/unit tests/actions --ignore=tests/unit/test_web.py)
+	@$(BIN)/pytest -q --tier=fast $(or $(ARGS),tests/unit tests/actions --ignore=tests/unit/tooling/test_web_client.py)
 
 format: $(DEV)
 	@$(BIN)/ruff format $(ARGS)
@@ -89,7 +89,7 @@ soak: $(DEV) $(WEB)
 check: $(DEV) $(WEB)
 	@$(BIN)/ruff format --check .
 	@$(BIN)/ruff check .
-	@$(BIN)/pytest -q --tier=style tests/style
+	@$(BIN)/pytest -q --tier=style tests/lint
 	@$(BIN)/pyright $(ARGS)
 	@$(BIN)/python packaging/build_web.py check
 	@$(BIN)/python packaging/build_web.py lint

@@ -16,11 +16,11 @@ sys.path.insert(0, str(ROOT))
 from PIL import Image  # noqa: E402
 from playwright.async_api import Page, async_playwright  # noqa: E402
 
-from tests.dce_export import write_export  # noqa: E402
 from tests.demo.community import Demo, create_demo  # noqa: E402
 from tests.demo.content import COMMUNITY, OWNER  # noqa: E402
-from tests.e2e.people import ARGS, CHROMIUM, Reader  # noqa: E402
-from tests.harness import Server  # noqa: E402
+from tests.e2e.support.browser import CHROMIUM, CHROMIUM_ARGS, WebUser  # noqa: E402
+from tests.support.harness import Server  # noqa: E402
+from tests.support.samples.dce_export import write_export  # noqa: E402
 
 SETTLE_MS = 1500
 """Time for images to load and for animations to end."""
@@ -58,7 +58,7 @@ async def take_tour(page: Page, server: Server, demo: Demo) -> None:
     await save(page, "create")
 
     write_export(server.data / "imports" / "old-home", 4200, 6, people=48, file_every=40)
-    check = server.operate("check_import", {"kind": "dce", "path": "old-home"})
+    check = server.admin_call("check_import", {"kind": "dce", "path": "old-home"})
     await page.goto(f"{server.url}/console/imports/{check['id']}")
     await page.get_by_role("button", name="Start import").wait_for()
     await save(page, "import")
@@ -68,8 +68,8 @@ async def main(server: Server) -> None:
     """Create the demo community, and open it as its owner."""
     demo = await create_demo(server)
     async with demo.online(), async_playwright() as playwright:
-        browser = await playwright.chromium.launch(executable_path=CHROMIUM, args=ARGS)
-        owner = await Reader.open(browser, server, OWNER, viewport={"width": 1440, "height": 900})
+        browser = await playwright.chromium.launch(executable_path=CHROMIUM, args=CHROMIUM_ARGS)
+        owner = await WebUser.open(browser, server, OWNER, viewport={"width": 1440, "height": 900})
         await take_tour(owner.page, server, demo)
 
 

@@ -5,33 +5,32 @@ import os
 import click
 
 from hearth import __version__
-from hearth.commands.admin import admin
-from hearth.commands.alerts import alert, operators
-from hearth.commands.appeal import appeal
-from hearth.commands.author import author
-from hearth.commands.backup import backup, restore
+from hearth.commands.admin.alerts import alert, operators
+from hearth.commands.admin.appeals import appeal
+from hearth.commands.admin.authors import author
+from hearth.commands.admin.backups import backup, restore
+from hearth.commands.admin.bans import ban
+from hearth.commands.admin.bots import bot
+from hearth.commands.admin.cert import cert
+from hearth.commands.admin.cli import admin
+from hearth.commands.admin.expressions import emoji, sticker
+from hearth.commands.admin.guilds import guild
+from hearth.commands.admin.imports import imports
+from hearth.commands.admin.invites import invite
+from hearth.commands.admin.messages import message
+from hearth.commands.admin.roles import role
+from hearth.commands.admin.stored_settings import stored_settings
+from hearth.commands.admin.users import user
 from hearth.commands.backups import backups
-from hearth.commands.ban import ban
-from hearth.commands.bot import bot
-from hearth.commands.cert import cert
 from hearth.commands.cluster import cluster
-from hearth.commands.doctor import doctor
-from hearth.commands.emoji import emoji
-from hearth.commands.files import files
-from hearth.commands.guild import guild
-from hearth.commands.imports import imports
-from hearth.commands.invite import invite
-from hearth.commands.message import message
-from hearth.commands.messages import messages
-from hearth.commands.move import move
+from hearth.commands.doctor.cli import doctor
 from hearth.commands.proxy import proxy
-from hearth.commands.role import role
-from hearth.commands.rollback import rollback
 from hearth.commands.serve import serve
-from hearth.commands.sticker import sticker
-from hearth.commands.stored_settings import stored_settings
-from hearth.commands.upgrade import upgrade
-from hearth.commands.user import user
+from hearth.commands.transfer.files import files
+from hearth.commands.transfer.messages import messages
+from hearth.commands.transfer.move import move
+from hearth.commands.upgrades.rollback import rollback
+from hearth.commands.upgrades.upgrade import upgrade
 
 
 @click.group()

@@ -1,7 +1,7 @@
 """Write hearth/web/src/core/emoji/data.json: emoji by group, with Discord's short names.
 
 The source is the npm package emojibase-data, unpacked into a folder. Run the script when the server
-learns new emoji (hearth/core/emoji.py):
+learns new emoji (hearth/core/text/emoji.py):
 
     .venv/bin/python packaging/derive_emoji.py FOLDER
 """
@@ -11,7 +11,7 @@ import sys
 from pathlib import Path
 from typing import Any
 
-from hearth.core.emoji import spelled
+from hearth.core.text.emoji import normalize_emoji
 
 TARGET = Path(__file__).resolve().parent.parent / "hearth/web/src/core/emoji/data.json"
 
@@ -29,7 +29,7 @@ GROUPS = {
 """The picker's groups in their order, with the numbers that emojibase gives them."""
 
 
-FILLERS = {"of", "the", "with", "and", "a", "in", "on"}
+STOP_WORDS = {"of", "the", "with", "and", "a", "in", "on"}
 
 
 def main() -> int:
@@ -46,16 +46,17 @@ def main() -> int:
         table[group] = [
             line
             for each in listed
-            if each.get("group") == number and (line := _line(each, names.get(each["hexcode"])))
+            if each.get("group") == number
+            and (line := _format_entry(each, names.get(each["hexcode"])))
         ]
     text = json.dumps(table, ensure_ascii=False, indent=1)
     TARGET.write_text(text + "\n")
     return 0
 
 
-def _line(emoji: dict[str, Any], names: str | list[str] | None) -> str | None:
+def _format_entry(emoji: dict[str, Any], names: str | list[str] | None) -> str | None:
     """Return "emoji name name|word word", or None if the server does not know the emoji."""
-    text = spelled(emoji["unicode"])
+    text = normalize_emoji(emoji["unicode"])
     if text is None or not names:
         return None
     called = [names] if isinstance(names, str) else names
@@ -64,7 +65,7 @@ def _line(emoji: dict[str, Any], names: str | list[str] | None) -> str | None:
     tags: list[str] = emoji.get("tags", [])
     words = {word for tag in tags for word in tag.split()}
     words |= set(emoji["label"].lower().replace(":", "").split())
-    words -= FILLERS | {word for name in called for word in name.split("_")}
+    words -= STOP_WORDS | {word for name in called for word in name.split("_")}
     return f"{text} {' '.join(called)}|{' '.join(sorted(words))}"
 
 

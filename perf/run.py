@@ -17,86 +17,72 @@ from pathlib import Path
 # A script starts with its own directory on the path, but `perf` and `tests` are one level up.
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
-from perf import (
-    apart,
-    archives,
-    automod,
-    breaks,
-    calls,
-    certificates,
-    clusters,
-    cold,
-    console,
-    crowd,
-    desk,
-    gaps,
-    harness,
-    imports,
-    interactions,
+from perf.scenarios.client import bundle_size, cold_load, command_picker, scrolling
+from perf.scenarios.cluster import (
+    browser_failover,
     jobs,
-    loading,
-    media,
-    messages,
-    notified,
-    overfill,
-    own_pauses,
-    packaged,
-    pauses,
-    picker,
-    proofs,
-    pushes,
-    raids,
-    rooms,
-    scrolling,
-    seed,
-    snapshots,
+    many_guilds,
+    soak,
     standbys,
-    starts,
-    successors,
-    towns,
-    used,
-    webhooks,
-    year,
+    worker_failover,
 )
-from perf.harness import Failed, say
-from perf.rows import ROWS, Scale
+from perf.scenarios.cluster import failover as cluster_failover
+from perf.scenarios.gateway import connections, large_guilds
+from perf.scenarios.messages import delivery as message_delivery
+from perf.scenarios.messages import files, interactions, threads, webhooks
+from perf.scenarios.moderation import automod, members, raids
+from perf.scenarios.notifications import delivery, push
+from perf.scenarios.server import (
+    certificates,
+    console,
+    executable,
+    imports,
+    oversized_requests,
+    startup,
+    upgrade_snapshot,
+    year_of_data,
+)
+from perf.scenarios.voice import capacity, failover, forwarding, processes, recovery
+from perf.support import harness, seed, year_dataset
+from perf.support.harness import BenchmarkError, progress
+from perf.support.registry import SCENARIOS, Scale
 
 MODULES = (
-    apart,
-    archives,
-    breaks,
-    calls,
-    clusters,
-    cold,
-    crowd,
-    desk,
+    processes,
+    threads,
+    recovery,
+    forwarding,
+    cluster_failover,
+    cold_load,
+    connections,
+    members,
     console,
     automod,
-    gaps,
+    failover,
     jobs,
-    loading,
-    media,
-    messages,
-    notified,
-    overfill,
-    own_pauses,
-    packaged,
-    pauses,
-    picker,
-    proofs,
-    pushes,
-    rooms,
+    bundle_size,
+    files,
+    message_delivery,
+    delivery,
+    oversized_requests,
+    browser_failover,
+    executable,
+    large_guilds,
+    command_picker,
+    soak,
+    push,
+    capacity,
     scrolling,
-    snapshots,
+    upgrade_snapshot,
     standbys,
-    starts,
+    startup,
     certificates,
     imports,
     interactions,
     raids,
-    successors,
-    towns,
-    used,
+    worker_failover,
+    many_guilds,
+    year_of_data,
     webhooks,
 )
 """Importing these modules registers their scenarios."""
@@ -112,30 +98,30 @@ def main() -> int:
     parser.add_argument("--note", nargs=2, metavar=("KEY", "TEXT"))
     given = parser.parse_args()
     if given.list:
-        print("\n".join(ROWS))
+        print("\n".join(SCENARIOS))
         return 0
     if given.note:
         harness.annotate(*given.note)
         harness.render()
         return 0
-    unknown = [name for name in given.rows if name not in ROWS]
+    unknown = [name for name in given.rows if name not in SCENARIOS]
     if unknown:
-        parser.error(f"no row {', '.join(unknown)}; there are {', '.join(ROWS)}")
+        parser.error(f"no row {', '.join(unknown)}; there are {', '.join(SCENARIOS)}")
     scale = Scale(given.quick, given.rounds or (1 if given.quick else 5))
     if given.year:
-        seed.under = year.lived(given.quick).data
+        seed.under = year_dataset.load_or_create(given.quick).data
     apart = "year." if given.year else ""
     option = " --year" if given.year else ""
     failed = 0
-    for name in given.rows or ROWS:
-        say(name)
+    for name in given.rows or SCENARIOS:
+        progress(name)
         try:
-            figures = ROWS[name](scale)
-        except Failed as error:
-            say(f"  not measured: {error}")
+            results = SCENARIOS[name](scale)
+        except BenchmarkError as error:
+            progress(f"  not measured: {error}")
             failed = 1
             continue
-        for figure in figures:
+        for figure in results:
             mark = {True: "met", False: "missed", None: ""}[figure.met]
             print(f"{figure.key}: {figure.result}  goal {figure.goal}  {mark}", flush=True)
             if not given.quick:
@@ -145,7 +131,7 @@ def main() -> int:
                     goal=figure.goal,
                     met=figure.met,
                     command=f"python perf/run.py{option} {name}",
-                    machine=harness.machine(),
+                    machine=harness.describe_machine(),
                     date=datetime.date.today().isoformat(),
                     rounds=scale.rounds,
                     detail=figure.detail,

@@ -8,28 +8,28 @@ from typing import TYPE_CHECKING, Any
 import pytest
 from xdist.scheduler import LoadFileScheduling
 
-from tests import forks
 from tests.exclusive import is_exclusive
-from tests.requirements import missing
+from tests.support import fork_server
+from tests.support.requirements import missing
 
 if TYPE_CHECKING:
-    from tests.s3_server import S3Server
-    from tests.weed import Weed
+    from tests.support.services.s3 import S3Server
+    from tests.support.services.seaweedfs import SeaweedServer
 
-forks.use()
+fork_server.enable()
 # Every server of a test inherits this, whichever way it starts. A test of previews turns them on.
 os.environ["HEARTH_PREVIEWS_ENABLED"] = "false"
 # On a busy machine, a bot can need more than 3 seconds for its answer.
 os.environ["HEARTH_INTERACTIONS_ANSWER_SECONDS"] = "60"
 
 MEDIA = (
-    "tests/e2e/test_call_view.py",
-    "tests/e2e/test_direct.py",
-    "tests/e2e/test_firefox.py",
-    "tests/e2e/test_turn.py",
-    "tests/e2e/test_voice.py",
-    "tests/e2e/test_voice_trouble.py",
-    "tests/e2e/test_voice_workers.py",
+    "tests/e2e/voice/test_call_view.py",
+    "tests/e2e/voice/test_p2p.py",
+    "tests/e2e/client/test_firefox.py",
+    "tests/e2e/voice/test_turn.py",
+    "tests/e2e/voice/test_voice.py",
+    "tests/e2e/voice/test_failures.py",
+    "tests/e2e/voice/test_workers.py",
     "tests/sfu/test_browsers.py",
     "tests/sfu/test_networks.py",
 )
@@ -38,59 +38,59 @@ MEDIA = (
 LONGEST = (
     "tests/packages",
     "media",
-    "tests/doors/test_cassandra_ring.py",
-    "tests/e2e/test_without_mouse.py",
-    "tests/doors/test_operations.py",
-    "tests/e2e/test_screens.py",
-    "tests/e2e/test_console.py",
-    "tests/doors/test_recovery.py",
-    "tests/e2e/test_cluster_rooms.py",
-    "tests/doors/test_rollback.py",
-    "tests/doors/test_schemathesis.py",
+    "tests/integration/storage/test_cassandra_ring.py",
+    "tests/e2e/accessibility/test_without_mouse.py",
+    "tests/integration/rest/test_operations.py",
+    "tests/e2e/accessibility/test_screens.py",
+    "tests/e2e/console/test_console.py",
+    "tests/integration/backups/test_console_restore.py",
+    "tests/e2e/cluster/test_storage_backends.py",
+    "tests/integration/upgrades/test_rollback.py",
+    "tests/integration/rest/test_schemathesis.py",
     "tests/conformance/examples",
-    "tests/doors/test_cluster_chaos.py",
-    "tests/e2e/test_client.py",
-    "tests/doors/test_imports.py",
-    "tests/e2e/test_notifications.py",
-    "tests/doors/test_cluster.py",
-    "tests/e2e/test_console_keyboard.py",
-    "tests/e2e/test_offline.py",
-    "tests/doors/test_bucket_moving.py",
-    "tests/doors/test_upgrade_from_earlier.py",
-    "tests/doors/test_cluster_sessions.py",
-    "tests/doors/test_scheduled_backups.py",
-    "tests/doors/test_new_version.py",
-    "tests/doors/test_rollback_cassandra.py",
-    "tests/e2e/test_claims.py",
-    "tests/e2e/test_cluster_hang.py",
+    "tests/integration/cluster/test_chaos.py",
+    "tests/e2e/client/test_chat.py",
+    "tests/integration/imports/test_imports.py",
+    "tests/e2e/notifications/test_notifications.py",
+    "tests/integration/cluster/test_cluster.py",
+    "tests/e2e/console/test_keyboard.py",
+    "tests/e2e/client/test_offline.py",
+    "tests/integration/storage/test_s3_transfer.py",
+    "tests/integration/upgrades/test_earlier_versions.py",
+    "tests/integration/cluster/test_saved_sessions.py",
+    "tests/integration/backups/test_schedule.py",
+    "tests/integration/upgrades/test_self_upgrade.py",
+    "tests/integration/upgrades/test_rollback_cassandra.py",
+    "tests/e2e/imports/test_claims.py",
+    "tests/e2e/cluster/test_hung_node.py",
     "tests/conformance/voice",
-    "tests/e2e/test_update.py",
-    "tests/doors/test_cluster_engines.py",
-    "tests/e2e/test_console_server.py",
-    "tests/e2e/test_console_restore.py",
-    "tests/e2e/test_console_notices.py",
-    "tests/e2e/test_console_remedies.py",
-    "tests/e2e/test_import_screens.py",
-    "tests/doors/test_cluster_jobs.py",
-    "tests/e2e/test_threads.py",
-    "tests/doors/test_cluster_acme.py",
-    "tests/e2e/test_bucket.py",
-    "tests/doors/test_cassandra.py",
-    "tests/contract/test_directory_check.py",
-    "tests/doors/test_cluster_standbys.py",
-    "tests/e2e/test_habits.py",
-    "tests/unit/test_web.py",
-    "tests/e2e/test_scenario.py",
-    "tests/doors/test_import_discord.py",
-    "tests/doors/test_claims_storage.py",
-    "tests/e2e/test_moderation.py",
-    "tests/e2e/test_cluster_upgrade.py",
-    "tests/doors/test_maintenance.py",
+    "tests/e2e/client/test_update.py",
+    "tests/integration/cluster/test_storage_outages.py",
+    "tests/e2e/console/test_server.py",
+    "tests/e2e/console/test_restore.py",
+    "tests/e2e/console/test_notices.py",
+    "tests/e2e/console/test_remedies.py",
+    "tests/e2e/imports/test_imports.py",
+    "tests/integration/cluster/test_jobs.py",
+    "tests/e2e/threads/test_threads.py",
+    "tests/integration/cluster/test_acme.py",
+    "tests/e2e/messages/test_s3_presigned.py",
+    "tests/integration/storage/test_cassandra.py",
+    "tests/contract/metadata/test_integrity_check.py",
+    "tests/integration/cluster/test_standbys.py",
+    "tests/e2e/users/test_preferences.py",
+    "tests/unit/tooling/test_web_client.py",
+    "tests/e2e/client/test_full_scenario.py",
+    "tests/integration/imports/test_discord.py",
+    "tests/integration/imports/test_claims.py",
+    "tests/e2e/moderation/test_permissions.py",
+    "tests/e2e/cluster/test_rolling_upgrade.py",
+    "tests/integration/console/test_maintenance.py",
     "tests/conformance/discord_py",
-    "tests/e2e/test_demo.py",
-    "tests/doors/test_service_alerts.py",
+    "tests/e2e/client/test_demo.py",
+    "tests/integration/operator/test_service_alerts.py",
     "tests/conformance/discord_js",
-    "tests/e2e/test_desk.py",
+    "tests/e2e/moderation/test_members.py",
 )
 """The slowest groups, longest first. They start first, so that all workers finish together."""
 
@@ -98,7 +98,7 @@ LONGEST = (
 @pytest.fixture(scope="session")
 def s3(tmp_path_factory: pytest.TempPathFactory) -> Iterator["S3Server"]:
     """Start an S3 server for all tests of this process that need one."""
-    from tests.s3_server import S3Server
+    from tests.support.services.s3 import S3Server
 
     running = S3Server(tmp_path_factory.mktemp("s3"))
     yield running
@@ -106,13 +106,13 @@ def s3(tmp_path_factory: pytest.TempPathFactory) -> Iterator["S3Server"]:
 
 
 @pytest.fixture(scope="session")
-def weed(tmp_path_factory: pytest.TempPathFactory) -> Iterator["Weed"]:
+def weed(tmp_path_factory: pytest.TempPathFactory) -> Iterator["SeaweedServer"]:
     """Start an S3 server that has CORS, for all tests of this process that need one."""
-    from tests.weed import PROGRAM, Weed
+    from tests.support.services.seaweedfs import PROGRAM, SeaweedServer
 
     if not PROGRAM.exists():
         missing("SeaweedFS")
-    running = Weed(tmp_path_factory.mktemp("weed"))
+    running = SeaweedServer(tmp_path_factory.mktemp("weed"))
     yield running
     running.kill()
 

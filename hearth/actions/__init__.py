@@ -1,1 +1,1 @@
-"""The verbs: one file per resource with its operations, and the world that they act on."""
+"""Operations by subject: every function that a client, an operator or the server can call."""

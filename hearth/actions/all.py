@@ -6,12 +6,12 @@ from pkgutil import walk_packages
 from hearth import actions
 from hearth.core.operations import OPERATIONS
 
-_FILES = [
-    import_module(file.name)
-    for file in walk_packages(actions.__path__, f"{actions.__name__}.")
-    if file.name != __name__
+_ALL_MODULES = [
+    import_module(module.name)
+    for module in walk_packages(actions.__path__, f"{actions.__name__}.")
+    if module.name != __name__
 ]
-_DECLARING = {operation.verb.__module__ for operation in OPERATIONS.values()}
+_DECLARING_MODULE_NAMES = {operation.handler.__module__ for operation in OPERATIONS.values()}
 
-MODULES = tuple(file for file in _FILES if file.__name__ in _DECLARING)
+MODULES = tuple(module for module in _ALL_MODULES if module.__name__ in _DECLARING_MODULE_NAMES)
 """The modules that declare operations."""

@@ -1,8 +1,8 @@
 """Discord's operations that Hearth does not support, with their answers.
 
 Libraries read some lists before they need them, so lists are empty. Unknown IDs give a 404, and
-creating something is refused. These operations pass the gate like all others, but no document lists
-them.
+creating something is refused. These operations pass the dispatcher like all others, but no document
+lists them.
 """
 
 import hashlib
@@ -13,22 +13,22 @@ from typing import Any
 from msgspec.structs import replace
 
 from hearth.core import errors
-from hearth.core.errors import FEATURE_DISABLED, Error, Refused
+from hearth.core.errors import FEATURE_DISABLED, ApiError, ErrorSpec
 from hearth.core.operations import DEFAULT_RATE, UNSUPPORTED, Operation
-from hearth.world.scopes import AsBot, Scope, SignedIn
+from hearth.runtime.scopes import BotScope, Scope, UserScope
 
-REFUSED: dict[str, Error] = {}
+REJECTED: dict[str, ErrorSpec] = {}
 """The error of each unsupported operation that has no empty answer."""
 
-_WORDS = {"code", "instance_id", "interaction_token"}
+_TEXT_PARAMS = {"code", "instance_id", "interaction_token"}
 """Path parameters that are not IDs."""
 
 
 def _declare(
-    answer: Callable[[Scope], object], scope: type[Scope], lines: str, needs: int, status: int
+    respond: Callable[[Scope], object], scope: type[Scope], lines: str, needs: int, status: int
 ) -> list[str]:
-    async def verb(here: Scope, **_: Any) -> object:
-        return answer(here)
+    async def handler(scope: Scope, **_: Any) -> object:
+        return respond(scope)
 
     split = [line.split() for line in lines.strip().splitlines()]
     for name, method, path in split:
@@ -43,40 +43,40 @@ def _declare(
             rate=DEFAULT_RATE,
             bucket=hashlib.sha256(name.encode()).hexdigest()[:16],
             commits=False,
-            parameters={each: str for each in names if each in _WORDS},
+            parameters={name: str for name in names if name in _TEXT_PARAMS},
             body=None,
             query=None,
             returns=NoneType if status == 204 else object,
             summary="",
             status=status,
-            verb=verb,
+            handler=handler,
         )
     return [name for name, _, _ in split]
 
 
-def _give(value: object, scope: type[Scope], lines: str, needs: int = 0) -> None:
+def _declare_empty(value: object, scope: type[Scope], lines: str, needs: int = 0) -> None:
     """Declare operations that return an empty `value`. Each line has name, method and path."""
 
-    def give(_: Scope) -> object:
+    def respond(_: Scope) -> object:
         return value
 
-    _declare(give, scope, lines, needs, 204 if value is None else 200)
+    _declare(respond, scope, lines, needs, 204 if value is None else 200)
 
 
-def _refuse(error: Error, scope: type[Scope], lines: str) -> None:
+def _declare_rejected(error: ErrorSpec, scope: type[Scope], lines: str) -> None:
     """Declare operations that are refused. Each line has name, method and path."""
 
-    def refuse(_: Scope) -> object:
-        raise Refused(error)
+    def reject(_: Scope) -> object:
+        raise ApiError(error)
 
-    REFUSED.update(dict.fromkeys(_declare(refuse, scope, lines, 0, 200), error))
+    REJECTED.update(dict.fromkeys(_declare(reject, scope, lines, 0, 200), error))
 
 
 # Empty lists
 
-_give(
+_declare_empty(
     [],
-    AsBot,
+    BotScope,
     """
     get_entitlements GET /applications/{application_id}/entitlements
     list_skus GET /applications/{application_id}/skus
@@ -84,9 +84,9 @@ _give(
     /applications/{application_id}/role-connections/metadata
     """,
 )
-_give(
+_declare_empty(
     [],
-    SignedIn,
+    UserScope,
     """
     get_sku_subscriptions GET /skus/{sku_id}/subscriptions
     get_current_user_application_entitlements GET \
@@ -98,9 +98,9 @@ _give(
 UNSUPPORTED["list_my_connections"] = replace(
     UNSUPPORTED["list_my_connections"], oauth="connections"
 )
-_give(
+_declare_empty(
     {"metadata": {}},
-    SignedIn,
+    UserScope,
     """
     get_application_user_role_connection GET \
     /users/@me/applications/{application_id}/role-connection
@@ -109,18 +109,18 @@ _give(
 
 # Objects that do not exist: their IDs are unknown
 
-_refuse(
+_declare_rejected(
     errors.UNKNOWN_ENTITLEMENT,
-    AsBot,
+    BotScope,
     """
     get_entitlement GET /applications/{application_id}/entitlements/{entitlement_id}
     delete_entitlement DELETE /applications/{application_id}/entitlements/{entitlement_id}
     consume_entitlement POST /applications/{application_id}/entitlements/{entitlement_id}/consume
     """,
 )
-_refuse(
+_declare_rejected(
     errors.UNKNOWN_LOBBY,
-    SignedIn,
+    UserScope,
     """
     get_lobby GET /lobbies/{lobby_id}
     edit_lobby PATCH /lobbies/{lobby_id}
@@ -138,25 +138,25 @@ _refuse(
     /lobbies/{lobby_id}/messages/{message_id}/moderation-metadata
     """,
 )
-_refuse(
+_declare_rejected(
     errors.ROUTE_NOT_FOUND,
-    AsBot,
+    BotScope,
     """
     applications_get_activity_instance GET \
     /applications/{application_id}/activity-instances/{instance_id}
     """,
 )
-_refuse(
+_declare_rejected(
     errors.ROUTE_NOT_FOUND,
-    SignedIn,
+    UserScope,
     "get_sku_subscription GET /skus/{sku_id}/subscriptions/{subscription_id}",
 )
 
 # Changes, which are refused
 
-_refuse(
+_declare_rejected(
     FEATURE_DISABLED,
-    AsBot,
+    BotScope,
     """
     upload_application_attachment POST /applications/{application_id}/attachment
     create_entitlement POST /applications/{application_id}/entitlements
@@ -164,9 +164,9 @@ _refuse(
     /applications/{application_id}/role-connections/metadata
     """,
 )
-_refuse(
+_declare_rejected(
     FEATURE_DISABLED,
-    SignedIn,
+    UserScope,
     """
     update_application_user_role_connection PUT \
     /users/@me/applications/{application_id}/role-connection

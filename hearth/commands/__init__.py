@@ -1,1 +1,1 @@
-"""The commands of `hearth`, one file per subject. They parse, call and print."""
+"""The `hearth` subcommands. They parse arguments, call the server and print the result."""

@@ -11,26 +11,26 @@ from typing import TYPE_CHECKING, BinaryIO, TypeVar
 import click
 import msgspec
 
-from hearth.commands.backup import emptied, show_restored
-from hearth.commands.newer_data import newer_data, newer_option, revive_option
-from hearth.commands.operator import Operator, by_first_operator, size, some
-from hearth.commands.ownership import acting_for_owner
-from hearth.commands.settings import failures, require_data
-from hearth.commands.stored_settings import with_console
+from hearth.commands.admin.backups import lock_empty_directory, print_restore_result
+from hearth.commands.admin.client import AdminClient, format_size, pluralize, setup_command
+from hearth.commands.admin.stored_settings import load_stored_settings
+from hearth.commands.config import report_errors, require_data
+from hearth.commands.file_ownership import preserve_ownership
+from hearth.commands.restore_options import find_newer_data, newer_option, revive_option
 from hearth.config import Config, ConfigError
-from hearth.config.load import checked
-from hearth.core.backup_records import Record
-from hearth.core.ports.backup_schedule import Report
-from hearth.core.ports.backups import Counts
-from hearth.edge.text import indented
+from hearth.config.load import parse_option
+from hearth.core.backups.manifest import BackupCounts
+from hearth.core.backups.retention import BackupRecord
+from hearth.core.backups.schedule import BackupReport
+from hearth.util.text import escape_and_indent
 
 if TYPE_CHECKING:
-    from hearth.store.restore import Restored
-    from hearth.store.vault.vault import Vault
+    from hearth.store.backups.repository import BackupRepository
+    from hearth.store.backups.restore import RestoreResult
 
 T = TypeVar("T")
 
-_place = click.option(
+_destination_option = click.option(
     "--place", metavar="PLACE", help="Place of the backups. Default: the setting."
 )
 _KEY_HELP = "File with the private key, or - for standard input."
@@ -43,18 +43,18 @@ _KEY_HELP = "File with the private key, or - for standard input."
 @click.pass_context
 def backups(context: click.Context, config: Path | None, data: str | None, as_json: bool) -> None:
     """Make, list, test and restore encrypted backups."""
-    context.obj = Operator(config, data, as_json)
+    context.obj = AdminClient(config, data, as_json)
 
 
 @backups.command()
 @click.argument("file", type=click.Path(path_type=Path))
-@by_first_operator
-def key(operator: Operator, file: Path) -> None:
+@setup_command
+def key(operator: AdminClient, file: Path) -> None:
     """Create a key pair: write the private key to FILE, and print the public key."""
-    from hearth.store.vault import age
+    from hearth.store.backups import age
 
-    private_key = age.new_private_key()
-    public_key = age.public_key_of(private_key)
+    private_key = age.generate_private_key()
+    public_key = age.derive_public_key(private_key)
     text = f"# The private key for backups of Hearth.\n# public key: {public_key}\n{private_key}\n"
     try:
         with os.fdopen(os.open(file, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "w") as new:
@@ -87,40 +87,43 @@ def key(operator: Operator, file: Path) -> None:
     is_flag=True,
     help="Use the place of an earlier copy of this server, or start anew.",
 )
-@by_first_operator
-def run(operator: Operator, take_over: bool) -> None:
+@setup_command
+def run(operator: AdminClient, take_over: bool) -> None:
     """Make a backup now, and thin the older ones. The server can run meanwhile."""
-    _send(operator, test=False, take_over=take_over)
+    _run_backup(operator, test=False, take_over=take_over)
 
 
 @backups.command("list")
-@_place
-@by_first_operator
-def list_backups(operator: Operator, place: str | None) -> None:
+@_destination_option
+@setup_command
+def list_backups(operator: AdminClient, place: str | None) -> None:
     """List the backups at the place, the oldest first. This needs no key."""
-    config = _settings(operator, place)
-    with failures(config), tempfile.TemporaryDirectory(prefix="hearth-backups-") as work:
-        contents = with_vault(config, Path(work), lambda vault: vault.contents())
+    config = _load_backup_config(operator, place)
+    with report_errors(config), tempfile.TemporaryDirectory(prefix="hearth-backups-") as work:
+        contents = with_repository(config, Path(work), lambda repository: repository.list_backups())
     unreadable = contents.unreadable()
-    operator.lines(
+    operator.show_list(
         {"backups": msgspec.to_builtins(contents.records), "unreadable": unreadable},
-        [*map(_line, contents.records), *(f"{each}  record unreadable" for each in unreadable)],
+        [
+            *map(_format_record, contents.records),
+            *(f"{each}  record unreadable" for each in unreadable),
+        ],
     )
 
 
 @backups.command()
 @click.argument("name", required=False)
 @click.option("--key", type=click.File("rb"), metavar="FILE", help=_KEY_HELP)
-@_place
+@_destination_option
 @click.option(
     "--scratch",
     type=click.Path(path_type=Path, exists=True, file_okay=False, writable=True),
     metavar="DIR",
     help="Folder in which the restore takes place. Default: the system's temporary folder.",
 )
-@by_first_operator
+@setup_command
 def test(
-    operator: Operator,
+    operator: AdminClient,
     name: str | None,
     key: BinaryIO | None,
     place: str | None,
@@ -134,38 +137,45 @@ def test(
     if key is None:
         if name or place or scratch:
             raise click.UsageError("NAME, --place and --scratch need the private key: --key FILE.")
-        _send(operator, test=True, take_over=False)
+        _run_backup(operator, test=True, take_over=False)
         return
-    from hearth.server.backup_trial import Trial, try_restore
+    from hearth.server.backups.verify import VerificationResult, verify_backup
 
-    config = _settings(operator, place)
-    with failures(config), tempfile.TemporaryDirectory(None, "hearth-backups-", scratch) as work:
-        keys = _private_keys(key)
+    config = _load_backup_config(operator, place)
+    with (
+        report_errors(config),
+        tempfile.TemporaryDirectory(None, "hearth-backups-", scratch) as work,
+    ):
+        keys = _read_private_keys(key)
 
-        async def tried(vault: "Vault") -> tuple[str, Trial]:
-            chosen = await _choose(vault, name, keys)
+        async def verify(repository: "BackupRepository") -> tuple[str, VerificationResult]:
+            chosen = await _select_backup(repository, name, keys)
             folder = Path(work, "scratch")
-            trial = await try_restore(vault, chosen, folder, config.storage, keys, lambda _: keys)
-            return chosen, trial
+            result = await verify_backup(
+                repository, chosen, folder, config.storage, keys, lambda _: keys
+            )
+            return chosen, result
 
-        chosen, trial = with_vault(config, Path(work), tried, retry=True)
-    value = {"name": chosen, "counts": msgspec.to_builtins(trial.counts), "faults": trial.faults}
-    if trial.faults or trial.counts is None:
-        operator.show(value, *trial.faults)
+        chosen, result = with_repository(config, Path(work), verify, retry=True)
+    value = {"name": chosen, "counts": msgspec.to_builtins(result.counts), "faults": result.faults}
+    if result.faults or result.counts is None:
+        operator.show(value, *result.faults)
         raise click.ClickException(f"{chosen} is damaged. `hearth backups list` names the others.")
-    operator.show(value, f"This key restores {chosen}: {_counted(trial.counts)}. All is well.")
+    operator.show(
+        value, f"This key restores {chosen}: {_format_counts(result.counts)}. All is well."
+    )
 
 
 @backups.command()
 @click.argument("name", required=False)
 @click.option("--key", type=click.File("rb"), metavar="FILE", required=True, help=_KEY_HELP)
-@_place
+@_destination_option
 @click.option("--without-damaged", is_flag=True, help="Leave out damaged files, and name them.")
 @newer_option
 @revive_option
-@by_first_operator
+@setup_command
 def restore(
-    operator: Operator,
+    operator: AdminClient,
     name: str | None,
     key: BinaryIO,
     place: str | None,
@@ -174,13 +184,13 @@ def restore(
     revive_accounts: bool,
 ) -> None:
     """Restore the backup NAME, or the newest one, into an empty data directory."""
-    config = _settings(operator, place)
+    config = _load_backup_config(operator, place)
     data = config.server.data
-    with failures(config):
-        keys = _private_keys(key)
-        with acting_for_owner(data), emptied(data):
-            later = newer_data(operator, newer, revive=revive_accounts)
-            chosen, done = _restore(
+    with report_errors(config):
+        keys = _read_private_keys(key)
+        with preserve_ownership(data), lock_empty_directory(data):
+            later = find_newer_data(operator, newer, revive=revive_accounts)
+            chosen, result = _restore(
                 config,
                 name,
                 keys,
@@ -188,25 +198,25 @@ def restore(
                 require_newer=newer is not None,
                 without_damaged=without_damaged,
             )
-    show_restored(
+    print_restore_result(
         operator,
         config,
-        done,
+        result,
         f"The data are those of backup {chosen}. If this server replaces the one that made it,"
-        f" let it continue the backups{_how_to_take_over(operator)}",
+        f" let it continue the backups{_takeover_hint(operator)}",
     )
 
 
-def _how_to_take_over(operator: Operator) -> str:
+def _takeover_hint(operator: AdminClient) -> str:
     """Return the end of a sentence, with a command that finds the restored data and the place."""
-    words = ["hearth", "backups", "run", "--take-over"]
+    argv = ["hearth", "backups", "run", "--take-over"]
     if operator.data is not None:
-        words += ["--data", operator.data]
+        argv += ["--data", operator.data]
     if operator.config.backups.place is None:
-        return f". FILE is your settings file with [backups]: {shlex.join(words)} --config FILE"
-    if operator.file is not None:
-        words += ["--config", str(operator.file)]
-    return f": {shlex.join(words)}"
+        return f". FILE is your settings file with [backups]: {shlex.join(argv)} --config FILE"
+    if operator.config_file is not None:
+        argv += ["--config", str(operator.config_file)]
+    return f": {shlex.join(argv)}"
 
 
 def _restore(
@@ -217,42 +227,47 @@ def _restore(
     *,
     require_newer: bool,
     without_damaged: bool,
-) -> "tuple[str, Restored]":
+) -> "tuple[str, RestoreResult]":
     """Fill the locked data directory. Return the name of the backup, and what was restored."""
-    from hearth.core.ports.backups import Manifest
-    from hearth.store.copying import Copier
-    from hearth.store.free_space import disk_full, free_bytes
-    from hearth.store.restore import Restored, select_newer, settle, staged
-    from hearth.store.vault.failures import is_interruption
-    from hearth.store.vault.fetching import fetch_files, fetch_stores, fetched_bytes
+    from hearth.core.backups.manifest import BackupManifest
+    from hearth.store.backups.download import fetch_files, fetch_stores, fetched_bytes
+    from hearth.store.backups.errors import is_resumable
+    from hearth.store.backups.restore import (
+        RestoreResult,
+        finalize_restore,
+        select_newer,
+        staging_directory,
+    )
+    from hearth.store.filesystem import FileCopier
+    from hearth.store.free_space import disk_full_error, free_bytes
 
     storage = config.storage
-    with staged(config.server.data, is_interruption) as stage:
-        copier = Copier(stage, reserve_bytes=storage.reserve_bytes)
+    with staging_directory(config.server.data, is_resumable) as stage:
+        copier = FileCopier(stage, reserve_bytes=storage.reserve_bytes)
 
-        async def fetch(vault: "Vault") -> tuple[str, Manifest, list[str]]:
+        async def fetch(repository: "BackupRepository") -> tuple[str, BackupManifest, list[str]]:
             nonlocal newer
-            chosen = await _choose(vault, name, keys)
-            manifest = await fetch_stores(vault, chosen, stage, keys, copier)
+            chosen = await _select_backup(repository, name, keys)
+            manifest = await fetch_stores(repository, chosen, stage, keys, copier)
             newer = select_newer(stage, manifest, newer, required=require_newer)
             needed = manifest.counts.blob_bytes - fetched_bytes(stage) + storage.reserve_bytes
             if free_bytes(stage) < needed:
-                raise disk_full(stage.parent, needed)
+                raise disk_full_error(stage.parent, needed)
             _, damaged = await fetch_files(
-                vault, stage, manifest, lambda _: keys, copier, keep=True
+                repository, stage, manifest, lambda _: keys, copier, keep=True
             )
             return chosen, manifest, damaged
 
-        chosen, manifest, damaged = with_vault(config, stage, fetch, retry=True)
+        chosen, manifest, damaged = with_repository(config, stage, fetch, retry=True)
         if damaged and not without_damaged:
             raise click.ClickException(
-                f"{chosen} has {some(len(damaged), 'damaged or missing file')}, such as"
+                f"{chosen} has {pluralize(len(damaged), 'damaged or missing file')}, such as"
                 f" {damaged[0]}. --without-damaged leaves such files out."
             )
-        deleted = settle(
+        deleted = finalize_restore(
             stage, manifest, storage.metadata, storage.messages, storage.map_size_bytes, newer
         )
-    return chosen, Restored(
+    return chosen, RestoreResult(
         manifest.counts,
         damaged,
         manifest.damaged_messages,
@@ -261,36 +276,40 @@ def _restore(
     )
 
 
-def with_vault(
-    config: Config, work: Path, use: "Callable[[Vault], Awaitable[T]]", *, retry: bool = False
+def with_repository(
+    config: Config,
+    work: Path,
+    use: "Callable[[BackupRepository], Awaitable[T]]",
+    *,
+    retry: bool = False,
 ) -> T:
     """Return the result of `use` for the backups of the settings. Raises one of `FAILURES`."""
     import asyncio
     import logging
 
-    from hearth.server.backup_places import open_vault
-    from hearth.store.retrying import Retrier
+    from hearth.server.backups.destinations import open_repository
+    from hearth.store.retry import Retrier
 
     retrier = Retrier(lambda text: click.echo(text, err=True), enabled=retry)
 
-    async def opened() -> T:
-        async with open_vault(config.backups, work, retrier=retrier) as vault:
-            return await use(vault)
+    async def open_and_use() -> T:
+        async with open_repository(config.backups, work, retrier=retrier) as repository:
+            return await use(repository)
 
     logging.disable()  # The errors themselves tell the reason of a failure.
     try:
-        return asyncio.run(opened())
+        return asyncio.run(open_and_use())
     finally:
         logging.disable(logging.NOTSET)
 
 
-def _settings(operator: Operator, place: str | None) -> Config:
+def _load_backup_config(operator: AdminClient, place: str | None) -> Config:
     """Return the settings with the place of the command line. Exit if there is no place."""
-    config = with_console(operator.config)
+    config = load_stored_settings(operator.config)
     if place is not None:
         place = place if "://" in place else os.path.abspath(place)
         try:
-            checked("--place", "backups", "place", place)
+            parse_option("--place", "backups", "place", place)
         except ConfigError as error:
             raise click.ClickException(str(error)) from None
         chosen = msgspec.structs.replace(config.backups, place=place)
@@ -303,28 +322,32 @@ def _settings(operator: Operator, place: str | None) -> Config:
     return config
 
 
-def _private_keys(file: BinaryIO) -> list[str]:
-    from hearth.store.vault.age import private_keys_in
+def _read_private_keys(file: BinaryIO) -> list[str]:
+    from hearth.store.backups.age import read_private_keys
 
-    return private_keys_in(file, "the file of --key")
+    return read_private_keys(file, "the file of --key")
 
 
-async def _choose(vault: "Vault", name: str | None, keys: list[str]) -> str:
+async def _select_backup(repository: "BackupRepository", name: str | None, keys: list[str]) -> str:
     """Return the name of the wanted backup. Exit if there is none, or if no key fits it."""
-    from hearth.store.vault.age import public_key_of
+    from hearth.store.backups.age import derive_public_key
 
-    contents = await vault.contents()
+    contents = await repository.list_backups()
     if not contents.names:
-        raise click.ClickException(f"There are no backups in {vault.place.name}. Check the place.")
+        raise click.ClickException(
+            f"There are no backups in {repository.destination.name}. Check the place."
+        )
     name = name or contents.names[-1]
     if name not in contents.names:
         raise click.ClickException(
-            indented(f"There is no backup {name}. `hearth backups list` names all of them.")
+            escape_and_indent(
+                f"There is no backup {name}. `hearth backups list` names all of them."
+            )
         )
     for record in contents.records:
-        if record.name == name and not set(record.public_keys) & set(map(public_key_of, keys)):
+        if record.name == name and not set(record.public_keys) & set(map(derive_public_key, keys)):
             raise click.ClickException(
-                indented(
+                escape_and_indent(
                     f"This key does not open {name}. It needs the private key of"
                     f" {' or '.join(record.public_keys)}."
                 )
@@ -332,44 +355,44 @@ async def _choose(vault: "Vault", name: str | None, keys: list[str]) -> str:
     return name
 
 
-def _send(operator: Operator, *, test: bool, take_over: bool) -> None:
+def _run_backup(operator: AdminClient, *, test: bool, take_over: bool) -> None:
     """Let the server make a backup, and print its report."""
     config = operator.config
     require_data(config)
-    place = with_console(config).backups.place or ""
+    place = load_stored_settings(config).backups.place or ""
     # Without a running server, this process writes to the folder.
-    with acting_for_owner(Path(place)) if place.startswith("/") else nullcontext():
+    with preserve_ownership(Path(place)) if place.startswith("/") else nullcontext():
         value = operator.call("send_backup", {"test": test, "take_over": take_over})
-    report = msgspec.convert(value, Report)
+    report = msgspec.convert(value, BackupReport)
     lines: list[str] = []
-    if (made := report.backup) is not None and report.counts is not None:
+    if (record := report.backup) is not None and report.counts is not None:
         lines += [
-            f"Backup {made.name} contains {_counted(report.counts)}.",
-            f"{some(report.sent_files, 'new file')} and the archive were sent"
-            f" ({size(report.sent_bytes)}).",
+            f"Backup {record.name} contains {_format_counts(report.counts)}.",
+            f"{pluralize(report.sent_files, 'new file')} and the archive were sent"
+            f" ({format_size(report.sent_bytes)}).",
         ]
-        if made.damaged:
-            lines.append(f"Damaged on the server: {made.damaged}. Run: hearth admin check")
-        if made.passed:
+        if record.damaged:
+            lines.append(f"Damaged on the server: {record.damaged}. Run: hearth admin check")
+        if record.is_verified:
             lines.append("It was restored from its place and compared. All is well.")
         lines += [f"{name} was thinned out." for name in report.removed]
     operator.show(value, *lines)
-    troubles = filter(None, (report.backup_trouble, report.test_trouble, report.place_trouble))
-    if said := [f"{each.text} {each.remedy}" for each in troubles]:
-        raise click.ClickException(indented("\n".join(said)))
+    problems = filter(None, (report.backup_trouble, report.test_trouble, report.place_trouble))
+    if messages := [f"{problem.text} {problem.remedy}" for problem in problems]:
+        raise click.ClickException(escape_and_indent("\n".join(messages)))
 
 
-def _counted(counts: Counts) -> str:
+def _format_counts(counts: BackupCounts) -> str:
     return (
-        f"{some(counts.messages, 'message')}, {some(counts.users, 'user')} and"
-        f" {some(counts.blobs, 'file')} ({size(counts.blob_bytes)})"
+        f"{pluralize(counts.messages, 'message')}, {pluralize(counts.users, 'user')} and"
+        f" {pluralize(counts.blobs, 'file')} ({format_size(counts.blob_bytes)})"
     )
 
 
-def _line(record: Record) -> str:
-    notes = ["test passed"] if record.passed else ["TEST FAILED"] if record.faults else []
+def _format_record(record: BackupRecord) -> str:
+    notes = ["test passed"] if record.is_verified else ["TEST FAILED"] if record.faults else []
     notes += ["ARCHIVE DAMAGED"] if record.archive_damaged else []
     notes += [f"{record.damaged} damaged on the server"] if record.damaged else []
-    files = f"{some(record.files, 'file')} ({size(record.file_bytes)})"
-    facts = [f"{record.made_at:%H:%M %z}", f"archive {size(record.archive.size)}", files]
+    files = f"{pluralize(record.files, 'file')} ({format_size(record.file_bytes)})"
+    facts = [f"{record.made_at:%H:%M %z}", f"archive {format_size(record.archive.size)}", files]
     return "  ".join([record.name, *facts, *notes])

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import click
 
-from hearth.commands.settings import require_data, settings
+from hearth.commands.config import load_config, require_data
 
 
 @click.command()
@@ -17,27 +17,27 @@ def cluster(config: Path | None, data: str | None, as_json: bool) -> None:
     # Only this command needs these modules.
     import msgspec
 
-    from hearth.commands.checkup_cluster import ask_node, describe, find
+    from hearth.commands.doctor.cluster import evaluate_cluster, fetch_cluster_status, format_node
 
-    chosen = settings(config, data)
-    if chosen.cluster.address is None:
-        require_data(chosen)
+    settings = load_config(config, data)
+    if settings.cluster.address is None:
+        require_data(settings)
         raise click.ClickException(
             "This server is no cluster: address in section [cluster] is not set. Name its settings"
             " with --config."
         )
-    status = ask_node(chosen.server.data)
+    status = fetch_cluster_status(settings.server.data)
     if status is None:
         raise click.ClickException(
-            f"No node runs with the data in {chosen.server.data}. Start Hearth, or name the data"
+            f"No node runs with the data in {settings.server.data}. Start Hearth, or name the data"
             " directory with --data."
         )
     if as_json:
         click.echo(msgspec.json.encode(status).decode())
     else:
-        for each in status.nodes:
-            click.echo(describe(status, each))
-        for finding in find(status, chosen.cluster.nodes):
+        for node in status.nodes:
+            click.echo(format_node(status, node))
+        for finding in evaluate_cluster(status, settings.cluster.nodes):
             if finding.todo:
                 click.echo(f"{finding.text}\n    → {finding.todo}")
     if status.owner is None:

@@ -2,8 +2,8 @@
 
 import click
 
-from hearth.core.proxy_lines import PROXIES, proxy_lines
-from hearth.edge.hosts import address_of, normal_host
+from hearth.core.operator.proxy_config import PROXIES, render_proxy_configs
+from hearth.util.hosts import normalize_host, parse_ip
 
 
 @click.command()
@@ -20,11 +20,11 @@ from hearth.edge.hosts import address_of, normal_host
 def proxy(domain: str, wanted: str | None, port: int) -> None:
     """Print the lines for nginx, Caddy, Traefik and Apache."""
     try:
-        host = normal_host(domain)
+        host = normalize_host(domain)
     except ValueError:
         host = None
-    if host is None or address_of(host) is not None:
+    if host is None or parse_ip(host) is not None:
         raise click.BadParameter("Name a domain such as chat.example.org.", param_hint="DOMAIN")
-    lines = proxy_lines(host, port)
+    lines = render_proxy_configs(host, port)
     shown = (f"# {name}\n{lines[name]}" for name in PROXIES if wanted in (None, name))
     click.echo("\n".join(shown), nl=False)

@@ -6,12 +6,12 @@ from pathlib import Path
 
 import click
 
-from hearth.commands.first_start import offers_setup, serve_with_setup
-from hearth.commands.ownership import acting_for_owner
-from hearth.commands.settings import failures, own_settings, settings
-from hearth.config.permissions import permission_problems
-from hearth.edge import logs
-from hearth.edge.memory import importing
+from hearth.commands.config import load_config, load_explicit_values, report_errors
+from hearth.commands.file_ownership import preserve_ownership
+from hearth.commands.setup_page import serve_with_setup, should_offer_setup
+from hearth.config.file_permissions import find_permission_problems
+from hearth.util import logs
+from hearth.util.memory import gc_paused
 
 
 @click.command()
@@ -26,20 +26,24 @@ from hearth.edge.memory import importing
 def serve(config: Path | None, data: str | None, listen: tuple[str, ...]) -> None:
     """Run the server until SIGTERM or SIGINT."""
     # These modules take a second to load, and other commands do not need them.
-    with importing():
-        from hearth.commands.workers import serve_with_workers, workers_of
-        from hearth.server.going_back import carry_out, complete
-        from hearth.server.remains import wait_for_remains
-        from hearth.server.restart import ask, is_going_back, restarting
+    with gc_paused():
+        from hearth.commands.workers import get_worker_count, serve_with_workers
+        from hearth.server.backups.apply_recovery import apply_recovery, resume_recovery
         from hearth.server.run import run
         from hearth.server.run import serve as serve_until_stopped
-        from hearth.server.succession import is_successor, is_trial
-        from hearth.server.upgrades import require_expected_data
+        from hearth.server.upgrades.migration import require_expected_data
+        from hearth.server.upgrades.restart import (
+            exec_on_restart,
+            is_recovery_requested,
+            request_restart,
+        )
+        from hearth.server.workers.orphans import wait_for_orphans
+        from hearth.server.workers.reexec import is_dry_run, is_successor
 
-    given = config, data, ",".join(listen) or None
-    chosen = settings(*given)
-    logs.setup(chosen.log.level)
-    for text, remedy in permission_problems(chosen):
+    options = config, data, ",".join(listen) or None
+    settings = load_config(*options)
+    logs.setup(settings.log.level)
+    for text, remedy in find_permission_problems(settings):
         logging.getLogger(__name__).warning("%s %s", text, remedy)
 
     def ready(address: str) -> None:
@@ -49,22 +53,22 @@ def serve(config: Path | None, data: str | None, listen: tuple[str, ...]) -> Non
         # Scripts read standard output, and the log is kept, so the link goes to neither.
         click.echo(f"There is no account yet. Create yours within a day: {link}", err=True)
 
-    with failures(chosen), restarting(), acting_for_owner(chosen.server.data):
-        require_expected_data(chosen)
-        count = workers_of(chosen)
-        follows = is_successor() or is_trial()
-        if not follows:
-            wait_for_remains(chosen)
-            if complete(chosen):
-                ask()
+    with report_errors(settings), exec_on_restart(), preserve_ownership(settings.server.data):
+        require_expected_data(settings)
+        count = get_worker_count(settings)
+        is_restart = is_successor() or is_dry_run()
+        if not is_restart:
+            wait_for_orphans(settings)
+            if resume_recovery(settings):
+                request_restart()
                 return
-        if not follows and offers_setup(chosen, own_settings(*given)):
-            if code := serve_with_setup(lambda: settings(*given), ready, claim):
+        if not is_restart and should_offer_setup(settings, load_explicit_values(*options)):
+            if code := serve_with_setup(lambda: load_config(*options), ready, claim):
                 sys.exit(code)
-        elif count > 1 or chosen.cluster.address or follows:
-            if code := serve_with_workers(chosen, count, ready, claim):
+        elif count > 1 or settings.cluster.address or is_restart:
+            if code := serve_with_workers(settings, count, ready, claim):
                 sys.exit(code)
         else:
-            run(lambda: serve_until_stopped(chosen, ready, claim))
-        if is_going_back():
-            carry_out(chosen)
+            run(lambda: serve_until_stopped(settings, ready, claim))
+        if is_recovery_requested():
+            apply_recovery(settings)

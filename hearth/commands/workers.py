@@ -6,14 +6,14 @@ from importlib import import_module
 
 import click
 
-from hearth.commands.settings import failures
+from hearth.commands.config import report_errors
 from hearth.config import Config
-from hearth.server.crew import OWNER, Crew, Worker
+from hearth.server.workers.supervisor import LEADER_SLOT, Supervisor, Worker
 
 _READY, _CLAIM = "ready ", "claim "
 
 
-def workers_of(config: Config) -> int:
+def get_worker_count(config: Config) -> int:
     """Return the number of workers that the settings ask for."""
     wanted = config.server.workers
     return len(os.sched_getaffinity(0)) if wanted == "auto" else wanted
@@ -31,73 +31,75 @@ def serve_with_workers(
     `ready` gets each address, and `claim` a claim link if nobody can log in yet. On a new server,
     the first owner runs `set_up`, which returns its exit code.
     """
-    from hearth.net.rest.static import read_assets
-    from hearth.server.door import serve_door
+    from hearth.net.rest.static import preload_assets
     from hearth.server.run import run, serve
-    from hearth.server.succession import Changed, is_trial, legacy
-    from hearth.server.upgrades import try_upgrade
-    from hearth.store.metadata import postgres
+    from hearth.server.upgrades.migration import preflight_upgrade
+    from hearth.server.workers.reexec import TopologyChangedError, is_dry_run, read_handover
+    from hearth.server.workers.worker import serve_worker
+    from hearth.store.metadata.backends import import_postgres
 
     try:
-        left = legacy(config.http.listen, count)
-    except Changed:
+        handoff = read_handover(config.http.listen, count)
+    except TopologyChangedError:
         raise click.ClickException(
             "[http] listen or [server] workers has changed. Stop the server and start it again."
         ) from None
-    if is_trial():
-        try_upgrade(config)
+    if is_dry_run():
+        preflight_upgrade(config)
         return 0
 
-    read_assets()
+    preload_assets()
     is_node = config.cluster.address is not None
     if is_node:
-        postgres()  # Says how to install the driver, which the next import needs.
-        import_module("hearth.server.node_door")  # All processes then share its memory.
+        import_postgres()  # Says how to install the driver, which the next import needs.
+        import_module("hearth.server.cluster.worker")  # All processes then share its memory.
 
     def work(worker: Worker) -> int:
         try:
-            with failures(config):
+            with report_errors(config):
                 if is_node:
                     run(lambda: _serve_in_cluster(config, worker, ready, claim))
-                elif set_up is not None and worker.number == OWNER and not worker.others:
+                elif (
+                    set_up is not None and worker.number == LEADER_SLOT and not worker.running_peers
+                ):
                     return set_up(worker)
-                elif worker.number == OWNER:
+                elif worker.number == LEADER_SLOT:
                     run(
                         lambda: serve(
                             config,
-                            lambda address: worker.say(_READY + address),
-                            lambda link: worker.say(_CLAIM + link),
+                            lambda address: worker.report_status(_READY + address),
+                            lambda link: worker.report_status(_CLAIM + link),
                             worker,
                         )
                     )
                 else:
-                    run(lambda: serve_door(config, worker))
+                    run(lambda: serve_worker(config, worker))
         except click.ClickException as error:
             error.show()
             return error.exit_code
         return 0
 
-    def tell(said: Sequence[str]) -> None:
-        for line in said:
+    def on_status(lines: Sequence[str]) -> None:
+        for line in lines:
             if line.startswith(_CLAIM):
                 claim(line.removeprefix(_CLAIM))
-        for line in said:
+        for line in lines:
             if line.startswith(_READY):
                 ready(line.removeprefix(_READY))
 
-    return Crew(config.http.listen, count, work, left, node=is_node).run(tell)
+    return Supervisor(config.http.listen, count, work, handoff, is_node=is_node).run(on_status)
 
 
 async def _serve_in_cluster(
     config: Config, worker: Worker, ready: Callable[[str], None], claim: Callable[[str], None]
 ) -> None:
     """Run one process of a node. It prints by itself, because an owner can come much later."""
-    from hearth.server.node import serve_node
-    from hearth.server.node_door import serve_node_door
+    from hearth.server.cluster.node import serve_node
+    from hearth.server.cluster.worker import serve_node_worker
 
-    if worker.place == OWNER:
+    if worker.slot == LEADER_SLOT:
         await serve_node(config, claim, worker)
-    elif worker.place == OWNER + 1 and not worker.replaces:
-        await serve_node_door(config, worker, lambda url: click.echo(f"waiting {url}"), ready)
+    elif worker.slot == LEADER_SLOT + 1 and not worker.replaces:
+        await serve_node_worker(config, worker, lambda url: click.echo(f"waiting {url}"), ready)
     else:
-        await serve_node_door(config, worker, lambda url: None, lambda url: None)
+        await serve_node_worker(config, worker, lambda url: None, lambda url: None)

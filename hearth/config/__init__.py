@@ -1,19 +1,19 @@
 """The settings of Hearth: `sections` defines them, `load` reads them, `docs` describes them."""
 
-from hearth.config.load import ConfigError, load, variable
-from hearth.config.reach import Tls
+from hearth.config.load import ConfigError, env_var_name, load
+from hearth.config.reach import TlsConfig
 from hearth.config.sections import (
     SECTIONS,
     Config,
-    Http,
-    Limits,
-    Log,
-    Media,
-    Metrics,
-    Registration,
-    Server,
-    Storage,
-    Voice,
+    HttpConfig,
+    LimitsConfig,
+    LogConfig,
+    MediaConfig,
+    MetricsConfig,
+    RegistrationConfig,
+    ServerConfig,
+    StorageConfig,
+    VoiceConfig,
 )
 from hearth.config.values import Ip, Network
 
@@ -21,18 +21,18 @@ __all__ = [
     "SECTIONS",
     "Config",
     "ConfigError",
-    "Http",
+    "HttpConfig",
     "Ip",
-    "Limits",
-    "Log",
-    "Media",
-    "Metrics",
+    "LimitsConfig",
+    "LogConfig",
+    "MediaConfig",
+    "MetricsConfig",
     "Network",
-    "Registration",
-    "Server",
-    "Storage",
-    "Tls",
-    "Voice",
+    "RegistrationConfig",
+    "ServerConfig",
+    "StorageConfig",
+    "TlsConfig",
+    "VoiceConfig",
+    "env_var_name",
     "load",
-    "variable",
 ]

@@ -2,6 +2,6 @@
 
 import sys
 
-from hearth.config.docs import example, page
+from hearth.config.docs import render_example, render_reference
 
-print(page() if sys.argv[1:] == ["page"] else example(), end="")  # noqa: T201
+print(render_reference() if sys.argv[1:] == ["page"] else render_example(), end="")  # noqa: T201

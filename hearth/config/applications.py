@@ -5,7 +5,7 @@ from typing import Annotated, Literal
 from msgspec import Meta, Struct
 
 
-class Applications(Struct, frozen=True, kw_only=True):
+class ApplicationsConfig(Struct, frozen=True, kw_only=True):
     """Applications and their bots."""
 
     creators: Literal["everyone", "operators", "nobody"] = "everyone"

@@ -7,19 +7,19 @@ from typing import Annotated, Any
 from msgspec import Meta, Struct
 
 from hearth.config.values import (
+    PORT_PATTERN,
     BucketEndpoint,
     BucketKeyId,
     BucketRegion,
     BucketSecret,
     Password,
-    Port,
 )
 
 _FOLDER = r"/[^\x00-\x1f]*"
 _BUCKET = r"s3://[A-Za-z0-9][A-Za-z0-9._-]{1,62}(/[A-Za-z0-9_-][A-Za-z0-9._-]*)*"
-_SFTP = rf"sftp://[^\s:/]+@([A-Za-z0-9._-]+|\[[0-9A-Fa-f:.]+\])(:{Port})?{_FOLDER}"
+_SFTP = rf"sftp://[^\s:/]+@([A-Za-z0-9._-]+|\[[0-9A-Fa-f:.]+\])(:{PORT_PATTERN})?{_FOLDER}"
 
-BackupPlace = Annotated[
+BackupUrl = Annotated[
     str,
     Meta(
         pattern=rf"^({_FOLDER}|{_BUCKET}|{_SFTP})\Z",
@@ -28,7 +28,7 @@ BackupPlace = Annotated[
         examples=["/mnt/backups/hearth"],
     ),
 ]
-PublicKey = Annotated[
+AgePublicKey = Annotated[
     str,
     Meta(
         pattern=r"^age1[02-9ac-hj-np-z]{58}\Z",
@@ -42,7 +42,7 @@ TimeOfDay = Annotated[
         description='a time in quotes such as "03:00", or a list of these',
     ),
 ]
-Periods = Annotated[int, Meta(ge=0, le=10_000, description="a number from 0 to 10000")]
+PeriodCount = Annotated[int, Meta(ge=0, le=10_000, description="a number from 0 to 10000")]
 SftpKey = Annotated[
     Path, Meta(description="the name of a file", examples=["/etc/hearth/sftp_ed25519"])
 ]
@@ -55,17 +55,17 @@ Fingerprint = Annotated[
 ]
 
 
-class Backups(Struct, frozen=True, kw_only=True):
+class BackupsConfig(Struct, frozen=True, kw_only=True):
     """Encrypted [backups](backups.md) on a schedule.
 
     Hearth makes none until `place` and `public_keys` are set.
     """
 
-    place: BackupPlace | None = None
+    place: BackupUrl | None = None
     """The folder, S3 bucket or SFTP folder that gets the backups. Each server needs a place of its
     own. In an SFTP address, `/~/` means the home folder of the user."""
 
-    public_keys: tuple[PublicKey, ...] = ()
+    public_keys: tuple[AgePublicKey, ...] = ()
     """The keys that backups are encrypted for. Each of their private keys can restore a backup.
     `hearth backups key FILE` creates a pair. After a change, all files are sent again."""
 
@@ -73,17 +73,17 @@ class Backups(Struct, frozen=True, kw_only=True):
     """The times of the backups on each day, in the time zone of this machine. With an empty list,
     only `hearth backups run` makes backups."""
 
-    keep_days: Periods = 7
+    keep_days: PeriodCount = 7
     """The number of days whose last backup is kept. Days without a backup do not count."""
 
-    keep_weeks: Periods = 4
+    keep_weeks: PeriodCount = 4
     """The number of weeks whose last backup is kept."""
 
-    keep_months: Periods = 12
+    keep_months: PeriodCount = 12
     """The number of months whose last backup is kept. Deleted messages stay in backups for this
     time."""
 
-    test_days: Periods = 7
+    test_days: PeriodCount = 7
     """Days between two test restores, each of which downloads a whole backup. 0 means that only
     `hearth backups test` makes them."""
 
@@ -113,7 +113,7 @@ class Backups(Struct, frozen=True, kw_only=True):
     these keys. `hearth backups list` prints the fingerprint that the server shows."""
 
 
-def backups_fault(values: Mapping[str, Any]) -> str | None:
+def check_backup_values(values: Mapping[str, Any]) -> str | None:
     """Return what the given keys of the section lack, as a sentence."""
     if values.get("place") and not values.get("public_keys"):
         return (

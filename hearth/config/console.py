@@ -2,12 +2,12 @@
 
 from msgspec import Struct
 
-from hearth.config.values import Switch
+from hearth.config.values import Boolean
 
 
-class Console(Struct, frozen=True, kw_only=True):
+class ConsoleConfig(Struct, frozen=True, kw_only=True):
     """The operator's console in the web client."""
 
-    enabled: Switch = True
+    enabled: Boolean = True
     """Whether operators can manage people, communities and the server in the web client. With
     `false`, operators only get alerts, and all else needs `hearth admin`."""

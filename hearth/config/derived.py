@@ -3,27 +3,27 @@
 from pathlib import Path
 from typing import Any
 
-from hearth.config.reach import Tls
-from hearth.config.sections import Server
-from hearth.edge.addresses import every_address
-from hearth.edge.hosts import is_private, origin_of, place_of
+from hearth.config.reach import TlsConfig
+from hearth.config.sections import ServerConfig
+from hearth.util.addresses import wildcard_host
+from hearth.util.hosts import format_host_port, format_origin, is_private
 
-Values = dict[str, dict[str, Any]]
+ConfigValues = dict[str, dict[str, Any]]
 """The settings that somebody has set, by section and key."""
 
-ISSUED = "tls/server.pem"
+ISSUED_CERT_FILE = "tls/server.pem"
 """File in the data directory with the certificate for `names`, and its key."""
 
-CHOSEN = "tls/setup.toml"
+SETUP_CHOICE_FILE = "tls/setup.toml"
 """File in the data directory with the settings that the setup page has chosen."""
 
 
-def data_of(values: Values) -> Path:
+def get_data_dir(values: ConfigValues) -> Path:
     """Return the data directory."""
-    return values["server"].get("data", Server().data)
+    return values["server"].get("data", ServerConfig().data)
 
 
-def leaves_reach_open(values: Values) -> bool:
+def is_network_unconfigured(values: ConfigValues) -> bool:
     """Return whether no setting says how people reach the server."""
     return not (
         values["http"].keys() & {"listen", "public_url", "trusted_proxies"}
@@ -32,12 +32,12 @@ def leaves_reach_open(values: Values) -> bool:
     )
 
 
-def takes_choice(values: Values) -> bool:
+def uses_setup_choice(values: ConfigValues) -> bool:
     """Return whether the choice of the setup page counts beside these settings."""
     return "listen" not in values["http"] and not values["cluster"].get("address")
 
 
-def add_choice(values: Values, chosen: Values) -> None:
+def merge_setup_choice(values: ConfigValues, chosen: ConfigValues) -> None:
     """Add the settings of the setup page that `values` lacks."""
     if "certificate" in values["tls"]:
         chosen["tls"] = {}
@@ -48,14 +48,14 @@ def add_choice(values: Values, chosen: Values) -> None:
         values[section] = table | values[section]
 
 
-def names_problem(values: Values) -> str | None:
+def check_tls_names(values: ConfigValues) -> str | None:
     """Return why Hearth cannot get a certificate for `names`, or None."""
-    tls = Tls(**values["tls"])
+    tls = TlsConfig(**values["tls"])
     if not tls.names:
         return "Section [tls] needs names with redirect." if tls.redirect else None
     if tls.certificate is not None:
         return "Section [tls] has both names and certificate. Remove one of them."
-    if values["cluster"].get("address") and tls.is_own:
+    if values["cluster"].get("address") and tls.uses_local_ca:
         return (
             "A cluster has no own authority for private names in section [tls]. Set issuer ="
             ' "acme" with an acme_directory of your network, or set certificate and key.'
@@ -75,16 +75,16 @@ def names_problem(values: Values) -> str | None:
     return None
 
 
-def derive_from_names(values: Values) -> None:
+def derive_from_names(values: ConfigValues) -> None:
     """Add the files of the certificate, the addresses and the URL."""
     tls, http = values["tls"], values["http"]
     if not tls.get("names"):
         return
     tls["names"] = tuple(dict.fromkeys(map(str, tls["names"])))
-    tls["certificate"] = tls["key"] = data_of(values) / ISSUED
-    listen: tuple[str, ...] = http.setdefault("listen", (place_of(every_address(), 443),))
-    places = [each.rpartition(":") for each in listen if not each.startswith("unix:")]
-    tls.setdefault("redirect", tuple(f"{host}:80" for host, _, port in places if port == "443"))
-    ports = [int(port) for _, _, port in places if port.isdecimal()] or [443]
+    tls["certificate"] = tls["key"] = get_data_dir(values) / ISSUED_CERT_FILE
+    listen: tuple[str, ...] = http.setdefault("listen", (format_host_port(wildcard_host(), 443),))
+    addresses = [each.rpartition(":") for each in listen if not each.startswith("unix:")]
+    tls.setdefault("redirect", tuple(f"{host}:80" for host, _, port in addresses if port == "443"))
+    ports = [int(port) for _, _, port in addresses if port.isdecimal()] or [443]
     if port := 443 if 443 in ports else ports[0]:
-        http.setdefault("public_url", origin_of("https", tls["names"][0], port))
+        http.setdefault("public_url", format_origin("https", tls["names"][0], port))

@@ -10,11 +10,11 @@ from typing import cast
 import msgspec
 from msgspec.structs import FieldInfo
 
-from hearth.config.load import allowed, meta, variable
+from hearth.config.load import describe_type, env_var_name, get_meta
 from hearth.config.sections import SECTIONS
-from hearth.config.sso import Sso
+from hearth.config.sso import SsoConfig
 
-_ALL = {**SECTIONS, "sso.ID": Sso}
+_ALL_SECTIONS = {**SECTIONS, "sso.ID": SsoConfig}
 """Every kind of section."""
 
 _LINK = re.compile(r"\[([^\]]+)\]\(([^)#]+)[^)]*\)")
@@ -53,10 +53,10 @@ section or key, or an invalid value, stops the start. The error names the place 
 _UNITS = {1 << 10: "KiB", 1 << 20: "MiB", 1 << 30: "GiB", 1 << 40: "TiB"}
 
 
-def keys() -> dict[str, dict[str, str]]:
+def read_docstrings() -> dict[str, dict[str, str]]:
     """Return the docstring of every key, by section and key, read from the source."""
     found: dict[str, dict[str, str]] = {}
-    for section, kind in _ALL.items():
+    for section, kind in _ALL_SECTIONS.items():
         body = cast(ast.ClassDef, ast.parse(inspect.getsource(kind)).body[0]).body
         found[section] = {}
         for statement, after in pairwise(body):
@@ -71,70 +71,81 @@ def keys() -> dict[str, dict[str, str]]:
     return found
 
 
-def example() -> str:
+def render_example() -> str:
     """Return `config.example.toml`: every key with its explanation and default, commented out."""
     lines = [
         "# Every setting of Hearth with its default. `make tables` writes this file.",
         "# Start with it: hearth serve --config FILE. An environment variable overrides a key:",
         "# HEARTH_SECTION_KEY, for example HEARTH_LIMITS_SCALE=2.",
     ]
-    for section, texts in keys().items():
+    for section, texts in read_docstrings().items():
         head = f"[{section}]" if section in SECTIONS else f"#[{section.replace('ID', 'club')}]"
-        lines += ["", *_comment(" ".join(_about(section))), head]
-        for known in msgspec.structs.fields(_ALL[section]):
-            lines += ["", *_comment(texts[known.name]), f"#{known.name} = {_shown(known)}"]
+        lines += ["", *_format_comment(" ".join(_describe_section(section))), head]
+        for field in msgspec.structs.fields(_ALL_SECTIONS[section]):
+            lines += [
+                "",
+                *_format_comment(texts[field.name]),
+                f"#{field.name} = {_format_default(field)}",
+            ]
     return "\n".join(lines) + "\n"
 
 
-def page() -> str:
+def render_reference() -> str:
     """Return `docs/configure.md`: every key with its explanation, values and default."""
     parts = [_INTRODUCTION]
-    anchors = {each: each.replace(".", "").lower() for each in _ALL}
-    parts += [f"| [`[{each}]`](#{anchors[each]}) | {_about(each)[0]} |\n" for each in _ALL]
-    for section, texts in keys().items():
-        parts.append(f"\n## [{section}]\n\n" + "\n\n".join(map(_wrapped, _about(section))) + "\n")
-        for known in msgspec.structs.fields(_ALL[section]):
-            parts.append(f"\n### `{known.name}`\n\n{_wrapped(texts[known.name])}\n\n")
-            parts += [f"- {each}\n" for each in _facts(section, known)]
+    anchors = {section: section.replace(".", "").lower() for section in _ALL_SECTIONS}
+    parts += [
+        f"| [`[{section}]`](#{anchors[section]}) | {_describe_section(section)[0]} |\n"
+        for section in _ALL_SECTIONS
+    ]
+    for section, texts in read_docstrings().items():
+        parts.append(
+            f"\n## [{section}]\n\n" + "\n\n".join(map(_wrap, _describe_section(section))) + "\n"
+        )
+        for field in msgspec.structs.fields(_ALL_SECTIONS[section]):
+            parts.append(f"\n### `{field.name}`\n\n{_wrap(texts[field.name])}\n\n")
+            parts += [f"- {each}\n" for each in _describe_field(section, field)]
     return "".join(parts)
 
 
-def _facts(section: str, known: FieldInfo) -> list[str]:
+def _describe_field(section: str, field: FieldInfo) -> list[str]:
     """Return the values, the default and the environment variable of a key."""
-    if known.default is None:
-        default = f"not set. Example: `{_shown(known)}`"
+    if field.default is None:
+        default = f"not set. Example: `{_format_default(field)}`"
     else:
-        default = f"`{_toml(known.default)}`{_size(known.default)}"
+        default = f"`{_format_toml(field.default)}`{_format_size(field.default)}"
     return [
-        f"Value: {allowed(known.type)}",
+        f"Value: {describe_type(field.type)}",
         f"Default: {default}",
-        f"Environment: `{variable(section, known.name)}`",
+        f"Environment: `{env_var_name(section, field.name)}`",
     ]
 
 
-def _about(section: str) -> list[str]:
+def _describe_section(section: str) -> list[str]:
     """Return the paragraphs that introduce a section."""
-    return [" ".join(each.split()) for each in (_ALL[section].__doc__ or "").split("\n\n")]
+    return [" ".join(each.split()) for each in (_ALL_SECTIONS[section].__doc__ or "").split("\n\n")]
 
 
-def _comment(text: str) -> list[str]:
+def _format_comment(text: str) -> list[str]:
     """Return a text as TOML comments. Links become the names of their pages."""
     return [f"# {line}" for line in textwrap.wrap(_LINK.sub(r"\1 (docs/\2)", text), 96)]
 
 
-def _wrapped(text: str) -> str:
+def _wrap(text: str) -> str:
     """Wrap a paragraph, but never inside a link or code."""
     held = re.sub(r"`[^`]*`|\[[^\]]+\]\([^)]+\)", lambda found: found[0].replace(" ", "\0"), text)
     lines = textwrap.wrap(held, 105, break_long_words=False, break_on_hyphens=False)
     return "\n".join(lines).replace("\0", " ")
 
 
-def _shown(known: FieldInfo) -> str:
+def _format_default(field: FieldInfo) -> str:
     """Return the default as TOML, or an example if there is none."""
-    return _toml(known.default if known.default is not None else meta(known.type, "examples")[0])
+    return _format_toml(
+        field.default if field.default is not None else get_meta(field.type, "examples")[0]
+    )
 
 
-def _size(value: object) -> str:
+def _format_size(value: object) -> str:
     """Return a large number of bytes in a readable unit."""
     if isinstance(value, int):
         for unit, name in reversed(_UNITS.items()):
@@ -143,10 +154,10 @@ def _size(value: object) -> str:
     return ""
 
 
-def _toml(value: object) -> str:
+def _format_toml(value: object) -> str:
     match value:
         case tuple():
-            return "[" + ", ".join(map(_toml, cast(tuple[object, ...], value))) + "]"
+            return "[" + ", ".join(map(_format_toml, cast(tuple[object, ...], value))) + "]"
         case bool():
             return str(value).lower()
         case int() | float():

@@ -12,12 +12,12 @@ import msgspec
 from msgspec import Meta
 
 from hearth.config import derived
-from hearth.config.backups import backups_fault
-from hearth.config.derived import Values
+from hearth.config.backups import check_backup_values
+from hearth.config.derived import ConfigValues
 from hearth.config.reach import Host, PrivateHost
 from hearth.config.sections import SECTIONS, Config
-from hearth.config.sso import PROVIDER_ID, Sso
-from hearth.config.values import Ip, Network, NodePlace
+from hearth.config.sso import PROVIDER_ID_PATTERN, SsoConfig
+from hearth.config.values import Ip, IpPort, Network
 
 
 class ConfigError(Exception):
@@ -34,49 +34,49 @@ def load(
     `environ` replaces the environment of this process. `given` maps "section.key" to the text of a
     command line option. Raises ConfigError.
     """
-    return settle(gather(file, environ, given))
+    return build_config(read_values(file, environ, given))
 
 
-def gather(
+def read_values(
     file: Path | None,
     environ: Mapping[str, str] | None = None,
     given: Mapping[str, str] | None = None,
-) -> Values:
+) -> ConfigValues:
     """Return the settings that are set, without defaults. The arguments are those of `load`."""
-    values: Values = {section: {} for section in SECTIONS}
-    tables = {} if file is None else _read(file)
+    values: ConfigValues = {section: {} for section in SECTIONS}
+    tables = {} if file is None else _read_toml(file)
     environ = os.environ if environ is None else environ
-    values["sso"] = _providers(str(file), tables.pop("sso", {}), environ)
+    values["sso"] = _read_sso_providers(str(file), tables.pop("sso", {}), environ)
     if file is not None:
         for section, table in tables.items():
             if section not in SECTIONS:
-                for home, kind in SECTIONS.items():
+                for parent, kind in SECTIONS.items():
                     if not isinstance(table, dict) and section in kind.__struct_fields__:
-                        raise ConfigError(f"{file}: {section} must be in section [{home}].")
+                        raise ConfigError(f"{file}: {section} must be in section [{parent}].")
                 raise ConfigError(f"{file}: there is no section [{section}].")
             if not isinstance(table, dict):
                 raise ConfigError(f"{file}: {section} must be a section, [{section}].")
             for key, value in cast(dict[str, Any], table).items():
-                values[section][key] = _checked(str(file), section, key, value, strict=True)
+                values[section][key] = _validate(str(file), section, key, value, strict=True)
     for name, text in sorted(environ.items()):
         section, _, key = name.removeprefix("HEARTH_").lower().partition("_")
         if name.startswith("HEARTH_") and section in SECTIONS and key:
-            values[section][key] = _checked(name, section, key, text, strict=False)
+            values[section][key] = _validate(name, section, key, text, strict=False)
     for path, text in (given or {}).items():
         section, _, key = path.partition(".")
-        values[section][key] = _checked("command line", section, key, text, strict=False)
+        values[section][key] = _validate("command line", section, key, text, strict=False)
     return values
 
 
-def with_choice(values: Values) -> Values:
+def apply_setup_choice(values: ConfigValues) -> ConfigValues:
     """Return the settings with those that the setup page has stored. Raises ConfigError."""
-    file = derived.data_of(values) / derived.CHOSEN
-    if derived.takes_choice(values) and os.path.exists(file):
-        derived.add_choice(values, gather(file, {}))
+    file = derived.get_data_dir(values) / derived.SETUP_CHOICE_FILE
+    if derived.uses_setup_choice(values) and os.path.exists(file):
+        derived.merge_setup_choice(values, read_values(file, {}))
     return values
 
 
-def settle(values: Values) -> Config:
+def build_config(values: ConfigValues) -> Config:
     """Return the settings with their defaults. Raises ConfigError if they contradict each other."""
     if values["http"].get("listen") == ():
         raise ConfigError("listen in section [http] must name at least one address.")
@@ -87,24 +87,26 @@ def settle(values: Values) -> Config:
     if bool(values["mail"].get("server")) != bool(values["mail"].get("sender")):
         raise ConfigError("Section [mail] needs both server and sender.")
     storage = values["storage"]
-    lacking = [key for key in ("s3_key_id", "s3_secret") if key not in storage]
-    if storage.get("files", "disk") != "disk" and lacking:
-        variables = " and ".join(variable("storage", key) for key in lacking)
+    missing = [key for key in ("s3_key_id", "s3_secret") if key not in storage]
+    if storage.get("files", "disk") != "disk" and missing:
+        variables = " and ".join(env_var_name("storage", key) for key in missing)
         raise ConfigError(
-            f"Section [storage] needs {' and '.join(lacking)} with files in a bucket. You can also"
+            f"Section [storage] needs {' and '.join(missing)} with files in a bucket. You can also"
             f" set {variables} in the environment."
         )
-    if fault := backups_fault(values["backups"]):
+    if fault := check_backup_values(values["backups"]):
         raise ConfigError(fault)
     _check_cluster(values)
-    if problem := derived.names_problem(values):
+    if problem := derived.check_tls_names(values):
         raise ConfigError(problem)
     derived.derive_from_names(values)
     sections = {name: kind(**values[name]) for name, kind in SECTIONS.items()}
     return Config(**sections, sso=values["sso"])  # pyright: ignore[reportArgumentType]
 
 
-def _providers(file: str, tables: object, environ: Mapping[str, str]) -> dict[str, Sso]:
+def _read_sso_providers(
+    file: str, tables: object, environ: Mapping[str, str]
+) -> dict[str, SsoConfig]:
     """Return the sections `[sso.ID]` of a file, and of the variables `HEARTH_SSO_ID_KEY`."""
     try:
         sections = msgspec.convert(tables, dict[str, dict[str, Any]])
@@ -119,18 +121,18 @@ def _providers(file: str, tables: object, environ: Mapping[str, str]) -> dict[st
             given.append((name, id, key, text))
     values: dict[str, dict[str, Any]] = {id: {} for id in sections}
     for source, id, key, value in given:
-        if not re.fullmatch(PROVIDER_ID, id):
+        if not re.fullmatch(PROVIDER_ID_PATTERN, id):
             raise ConfigError(
                 f"{source}: the ID of a provider must be up to 32 lowercase letters and digits."
             )
-        values.setdefault(id, {})[key] = _checked(source, f"sso.{id}", key, value, strict=True)
+        values.setdefault(id, {})[key] = _validate(source, f"sso.{id}", key, value, strict=True)
     issuers: dict[str, str] = {}
     for id, table in values.items():
         if not table.keys() >= {"issuer", "client_id"}:
             raise ConfigError(f"Section [sso.{id}] needs both issuer and client_id.")
         if (other := issuers.setdefault(table["issuer"].rstrip("/"), id)) != id:
             raise ConfigError(f"Sections [sso.{other}] and [sso.{id}] have the same issuer.")
-    return {id: Sso(**table) for id, table in values.items()}
+    return {id: SsoConfig(**table) for id, table in values.items()}
 
 
 def _check_cluster(values: Mapping[str, Mapping[str, Any]]) -> None:
@@ -143,7 +145,7 @@ def _check_cluster(values: Mapping[str, Mapping[str, Any]]) -> None:
     if not cluster.get("key"):
         raise ConfigError(
             "Section [cluster] needs key with address. All nodes have the same key. You can also"
-            f" set {variable('cluster', 'key')} in the environment."
+            f" set {env_var_name('cluster', 'key')} in the environment."
         )
     shared = {
         "metadata": "a PostgreSQL database",
@@ -161,17 +163,17 @@ def _check_cluster(values: Mapping[str, Mapping[str, Any]]) -> None:
         )
 
 
-def checked(source: str, section: str, key: str, text: str) -> Any:
+def parse_option(source: str, section: str, key: str, text: str) -> Any:
     """Return the value of one key, from the text of an option `source`. Raises ConfigError."""
-    return _checked(source, section, key, text, strict=False)
+    return _validate(source, section, key, text, strict=False)
 
 
-def variable(section: str, key: str) -> str:
+def env_var_name(section: str, key: str) -> str:
     """Return the environment variable that overrides a key."""
     return f"HEARTH_{section}_{key}".upper().replace(".", "_")
 
 
-def _read(file: Path) -> dict[str, Any]:
+def _read_toml(file: Path) -> dict[str, Any]:
     try:
         data = file.read_bytes()
     except FileNotFoundError:
@@ -189,10 +191,10 @@ def _read(file: Path) -> dict[str, Any]:
         raise ConfigError(f"{file} is not TOML: {error}.") from None
 
 
-def _checked(source: str, section: str, key: str, value: Any, *, strict: bool) -> Any:
+def _validate(source: str, section: str, key: str, value: Any, *, strict: bool) -> Any:
     """Return `value` as the type of its key. Without `strict`, text can stand for a number."""
     family = section.partition(".")[0]
-    struct = Sso if family == "sso" else SECTIONS[section]
+    struct = SsoConfig if family == "sso" else SECTIONS[section]
     known = {known.name: known for known in msgspec.structs.fields(struct)}
     if key not in known:
         from difflib import get_close_matches
@@ -204,25 +206,25 @@ def _checked(source: str, section: str, key: str, value: Any, *, strict: bool) -
         raise ConfigError(f"{source}: section [{section}] has no key {key}{hint}.")
     kind = known[key].type
     try:
-        return typed(kind, value, strict=strict)
+        return convert_value(kind, value, strict=strict)
     except msgspec.ValidationError:
         # A wrong place for backups can have a password in it.
-        hidden = (family, key) in {*SECRET, ("backups", "place")}
-        said = "" if hidden else f", not {value!r}"
+        hidden = (family, key) in {*SECRET_SETTINGS, ("backups", "place")}
+        actual = "" if hidden else f", not {value!r}"
         raise ConfigError(
-            f"{source}: {key} in section [{section}] must be {allowed(kind)}{said}."
+            f"{source}: {key} in section [{section}] must be {describe_type(kind)}{actual}."
         ) from None
 
 
-def typed(kind: Any, value: Any, *, strict: bool) -> Any:
+def convert_value(kind: Any, value: Any, *, strict: bool) -> Any:
     """Return `value` as `kind`. Text with commas can stand for a list. Raises ValidationError."""
     bare = get_args(kind)[0] if get_origin(kind) is Annotated else kind
     if get_origin(bare) is tuple and isinstance(value, str):
         value = [part.strip() for part in value.split(",") if part.strip()]
-    return msgspec.convert(value, kind, strict=strict, dec_hook=_converted)
+    return msgspec.convert(value, kind, strict=strict, dec_hook=_decode_hook)
 
 
-SECRET = {
+SECRET_SETTINGS = {
     ("metrics", "token"),
     ("voice", "turn_secret"),
     ("gifs", "api_key"),
@@ -244,7 +246,7 @@ SECRET = {
 """Settings whose values never appear in an error."""
 
 
-def _converted(kind: type, value: object) -> object:
+def _decode_hook(kind: type, value: object) -> object:
     """Return `value` as one of the types that msgspec does not know, such as Path."""
     if kind is Path and isinstance(value, str) and value and "\0" not in value:
         return Path(value)
@@ -256,19 +258,19 @@ def _converted(kind: type, value: object) -> object:
         return Host(value)
     if kind is PrivateHost and isinstance(value, str):
         return PrivateHost(value)
-    if kind is NodePlace and isinstance(value, str):
-        return NodePlace(value)
+    if kind is IpPort and isinstance(value, str):
+        return IpPort(value)
     raise ValueError("not one")
 
 
-def allowed(kind: Any) -> str:
+def describe_type(kind: Any) -> str:
     """Return the valid values of a type in words."""
     if get_origin(kind) is Literal:
         return "one of " + ", ".join(get_args(kind))
-    return meta(kind, "description")
+    return get_meta(kind, "description")
 
 
-def meta(kind: Any, name: str) -> Any:
+def get_meta(kind: Any, name: str) -> Any:
     """Return an attribute of the Meta of an annotated type, which may be part of a union."""
     for part in (kind, *get_args(kind)):
         for found in getattr(part, "__metadata__", ()):

@@ -5,8 +5,8 @@ from typing import Annotated, Literal, Self
 
 from msgspec import Meta, Struct
 
-from hearth.config.values import File, HostPort, Ip, KeyFile, Switch
-from hearth.edge.hosts import is_private, normal_host
+from hearth.config.values import HOST_PORT_PATTERN, Boolean, FilePath, Ip, KeyFile
+from hearth.util.hosts import is_private, normalize_host
 
 LETS_ENCRYPT = "https://acme-v02.api.letsencrypt.org/directory"
 
@@ -18,7 +18,7 @@ class Host(str):
 
     def __new__(cls, text: str) -> Self:
         """Return `text` in its usual form. Raises ValueError."""
-        return super().__new__(cls, normal_host(text))
+        return super().__new__(cls, normalize_host(text))
 
 
 class PrivateHost(Host):
@@ -40,13 +40,14 @@ PrivateHosts = Annotated[
         " .internal"
     ),
 ]
-Hosts = Annotated[
+TlsHost = Annotated[
     Host, Meta(description="a domain such as chat.example.org, an IP address, or a list of these")
 ]
-Places = Annotated[
-    str, Meta(pattern=HostPort, description="HOST:PORT, such as [::]:80, or a list of these")
+RedirectAddress = Annotated[
+    str,
+    Meta(pattern=HOST_PORT_PATTERN, description="HOST:PORT, such as [::]:80, or a list of these"),
 ]
-Directory = Annotated[
+AcmeDirectoryUrl = Annotated[
     str, Meta(pattern=r"^https://[!-.0-~]+/[!-~]*$", description="a URL that begins with https://")
 ]
 RootFile = Annotated[
@@ -56,7 +57,7 @@ SetupHost = Annotated[Ip, Meta(description="an IP address", examples=["192.168.1
 SetupPort = Annotated[int, Meta(ge=1, le=65535, description="a number from 1 to 65535")]
 
 
-class Tls(Struct, frozen=True, kw_only=True):
+class TlsConfig(Struct, frozen=True, kw_only=True):
     """[HTTPS](https.md) without a proxy. Set `names`, or `certificate` and `key`.
 
     Every TCP address of `listen` then uses TLS 1.2 or later. A new certificate is used from the
@@ -64,7 +65,7 @@ class Tls(Struct, frozen=True, kw_only=True):
     14 days before a certificate expires without a successor, operators get an alert.
     """
 
-    names: tuple[Hosts, ...] = ()
+    names: tuple[TlsHost, ...] = ()
     """The domains or IP addresses of this server. Hearth gets a certificate for them and renews it.
     With this setting, `listen` defaults to port 443 of every address, and `public_url` to the first
     name. Write names with other letters than a to z in their `xn--` form."""
@@ -79,19 +80,19 @@ class Tls(Struct, frozen=True, kw_only=True):
     [home networks](https.md#a-home-network). `auto` means `own` if all names are private, and
     otherwise `acme`."""
 
-    acme_directory: Directory = LETS_ENCRYPT
+    acme_directory: AcmeDirectoryUrl = LETS_ENCRYPT
     """The directory of an authority that speaks ACME. The default is Let's Encrypt."""
 
     acme_root: RootFile | None = None
     """File with the root certificate that `acme_directory` itself uses for HTTPS, in PEM. Only
     private authorities need it."""
 
-    redirect: tuple[Places, ...] = ()
+    redirect: tuple[RedirectAddress, ...] = ()
     """Addresses for plain HTTP beside `names`. They answer the authority, show the help page for
     home networks, and send everyone else to HTTPS. If this is not set, Hearth tries port 80 of each
     address on which it has port 443. An empty list in the settings turns that off."""
 
-    certificate: File | None = None
+    certificate: FilePath | None = None
     """File with a certificate that you renew yourself, followed by the intermediate certificates,
     in PEM. Hearth looks for a new file each second. [`hearth admin cert`](cli.md#hearth-admin)
     creates one for tests."""
@@ -100,7 +101,7 @@ class Tls(Struct, frozen=True, kw_only=True):
     """File with the private key of the certificate, in PEM and without a password."""
 
     @property
-    def is_own(self) -> bool:
+    def uses_local_ca(self) -> bool:
         """Whether the server's own authority issues its certificate."""
         if not self.names or self.issuer == "acme":
             return False
@@ -109,11 +110,11 @@ class Tls(Struct, frozen=True, kw_only=True):
     @property
     def hosts(self) -> tuple[str, ...]:
         """All names for which Hearth gets its certificate."""
-        more = self.more_names if self.is_own else ()
+        more = self.more_names if self.uses_local_ca else ()
         return tuple(dict.fromkeys(map(str, (*self.names, *more))))
 
 
-class Setup(Struct, frozen=True, kw_only=True):
+class SetupConfig(Struct, frozen=True, kw_only=True):
     """The [setup page](install.md#the-first-start) of a new server.
 
     Hearth offers the page if the data directory is new, and no setting says how people reach the
@@ -121,7 +122,7 @@ class Setup(Struct, frozen=True, kw_only=True):
     win over that file, and with `listen` it is ignored.
     """
 
-    enabled: Switch = True
+    enabled: Boolean = True
     """Whether a new server offers the page."""
 
     host: SetupHost | None = None

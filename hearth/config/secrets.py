@@ -2,20 +2,20 @@
 
 from urllib.parse import unquote
 
-from hearth.config.load import SECRET
+from hearth.config.load import SECRET_SETTINGS
 from hearth.config.sections import Config
 
-SHORTEST = 8
+MIN_SECRET_LENGTH = 8
 """Minimum length of a secret that is looked for. Shorter ones would match usual words."""
 
 
-def secrets_of(config: Config) -> list[str]:
+def collect_secrets(config: Config) -> list[str]:
     """Return the passwords, keys and tokens in the settings, the longest first."""
     found = {each.client_secret or "" for each in config.sso.values()}
-    for section, key in SECRET:
+    for section, key in SECRET_SETTINGS:
         value = getattr(getattr(config, section, None), key, None)
         if isinstance(value, str):
             login = value.partition("://")[2].rpartition("@")[0]
             password = login.partition(":")[2] or (login if key == "counters" else "")
             found |= {value, password, unquote(password)}
-    return sorted((each for each in found if len(each) >= SHORTEST), key=len, reverse=True)
+    return sorted((each for each in found if len(each) >= MIN_SECRET_LENGTH), key=len, reverse=True)

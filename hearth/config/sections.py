@@ -9,59 +9,59 @@ from typing import Annotated, Literal
 
 from msgspec import Meta, Struct, field
 
-from hearth.config.applications import Applications
-from hearth.config.backups import Backups
-from hearth.config.console import Console
-from hearth.config.discovery import Discovery
-from hearth.config.imports import Imports
-from hearth.config.interactions import Interactions
-from hearth.config.moderation import Moderation
-from hearth.config.reach import Setup, Tls
-from hearth.config.sso import Sso
+from hearth.config.applications import ApplicationsConfig
+from hearth.config.backups import BackupsConfig
+from hearth.config.console import ConsoleConfig
+from hearth.config.discovery import DiscoveryConfig
+from hearth.config.imports import ImportsConfig
+from hearth.config.interactions import InteractionsConfig
+from hearth.config.moderation import ModerationConfig
+from hearth.config.reach import SetupConfig, TlsConfig
+from hearth.config.sso import SsoConfig
 from hearth.config.values import (
-    Address,
+    Boolean,
     BucketEndpoint,
     BucketKeyId,
     BucketRegion,
     BucketSecret,
     Bytes,
-    Database,
+    CassandraUrl,
+    ContactAddress,
     Domain,
-    Email,
-    File,
-    FilePlace,
+    FileBackend,
+    FilePath,
     FileType,
     GuildId,
-    Ips,
     Kbps,
-    Keyspace,
-    MailPort,
-    MailServer,
-    MailUser,
-    Networks,
+    ListenAddress,
+    MediaIp,
     NodeAddress,
     NodeName,
     NodeRoles,
     Origin,
-    OutsideHost,
+    OutboundHost,
     Password,
-    PlainAddress,
+    PostgresUrl,
     PublicEndpoint,
     Region,
     ReleaseKey,
-    ReleasePage,
+    ReleaseUrl,
     Seconds,
     Secret,
-    Sender,
-    ServerAddress,
-    Switch,
+    SenderAddress,
+    SmtpHost,
+    SmtpPort,
+    SmtpUser,
+    StunAddress,
+    TrustedProxy,
     TurnUrl,
-    Valkey,
-    Workers,
+    UdpAddress,
+    ValkeyUrl,
+    WorkerCount,
 )
 
 
-class Server(Struct, frozen=True, kw_only=True):
+class ServerConfig(Struct, frozen=True, kw_only=True):
     """The data directory and the name of the server."""
 
     data: Annotated[Path, Meta(description="the name of a directory")] = Path("data")
@@ -69,7 +69,7 @@ class Server(Struct, frozen=True, kw_only=True):
     created at the first start. A relative path starts at the directory where Hearth is started.
     Keep it on a local disk: on a network share (NFS, SMB), both databases can lose data."""
 
-    expect_data: Switch = False
+    expect_data: Boolean = False
     """Whether Hearth refuses to create a new server if the data directory is empty. Set `true` once
     your server has members. A disk or volume that is not mounted then stops the start, instead of
     showing everybody an empty server. Nodes of a cluster ignore this setting."""
@@ -79,15 +79,15 @@ class Server(Struct, frozen=True, kw_only=True):
     ] = "Hearth"
     """The name of this server, which people see."""
 
-    workers: Workers = 1
+    workers: WorkerCount = 1
     """The number of processes that serve clients on the same port. "auto" means one for each
     processor core. With two or more, one further process makes all changes."""
 
 
-class Http(Struct, frozen=True, kw_only=True):
+class HttpConfig(Struct, frozen=True, kw_only=True):
     """The addresses of the HTTP API, the gateway and the web client, and limits for connections."""
 
-    listen: tuple[Address, ...] = ("127.0.0.1:8080",)
+    listen: tuple[ListenAddress, ...] = ("127.0.0.1:8080",)
     """The addresses that Hearth listens on. The default is reachable from this machine only.
     `[::]:8080` means port 8080 of every address, IPv4 included. Port 0 means any free port; the
     `ready` line tells which. `unix:PATH` is a Unix socket for its owner and group, always without
@@ -99,7 +99,7 @@ class Http(Struct, frozen=True, kw_only=True):
     from it (`wss://` for `https://`). If it is not set, each client is told the host that it
     connected to."""
 
-    trusted_proxies: tuple[Networks, ...] = ()
+    trusted_proxies: tuple[TrustedProxy, ...] = ()
     """The proxies whose `X-Forwarded-For`, `X-Forwarded-Proto` and `X-Forwarded-Host` headers are
     believed; `unix` means every client of a Unix socket. The client is then the right-most address
     in `X-Forwarded-For` that is not a trusted proxy, and limits per address apply to it. These
@@ -126,7 +126,7 @@ class Http(Struct, frozen=True, kw_only=True):
     sockets and trusted proxies."""
 
 
-class Metrics(Struct, frozen=True, kw_only=True):
+class MetricsConfig(Struct, frozen=True, kw_only=True):
     """Access to the [metrics](operate.md#metrics) at `/metrics`."""
 
     token: Secret | None = None
@@ -134,14 +134,14 @@ class Metrics(Struct, frozen=True, kw_only=True):
     not set, only requests from this machine are answered, and only without a proxy."""
 
 
-class Log(Struct, frozen=True, kw_only=True):
+class LogConfig(Struct, frozen=True, kw_only=True):
     """The log, which is written to standard error."""
 
     level: Literal["debug", "info", "warning", "error"] = "info"
     """The least severe level that is written."""
 
 
-class Limits(Struct, frozen=True, kw_only=True):
+class LimitsConfig(Struct, frozen=True, kw_only=True):
     """Rate limits."""
 
     scale: Annotated[
@@ -151,7 +151,7 @@ class Limits(Struct, frozen=True, kw_only=True):
     half as many."""
 
 
-class Registration(Struct, frozen=True, kw_only=True):
+class RegistrationConfig(Struct, frozen=True, kw_only=True):
     """New accounts."""
 
     mode: Literal["open", "invite", "closed"] = "invite"
@@ -160,20 +160,20 @@ class Registration(Struct, frozen=True, kw_only=True):
     create accounts, or a link for it (`hearth admin user create`, `hearth admin claim`)."""
 
 
-class Storage(Struct, frozen=True, kw_only=True):
+class StorageConfig(Struct, frozen=True, kw_only=True):
     """Limits for the data directory, and the places of metadata, messages and files."""
 
-    metadata: Database | None = None
+    metadata: PostgresUrl | None = None
     """The PostgreSQL database (version 15 or later) for accounts, communities, roles and settings.
     Without it, they are in a file of the data directory. See [Use PostgreSQL](operate.md) before
     you change this on a server with data."""
 
-    messages: Keyspace | None = None
+    messages: CassandraUrl | None = None
     """The keyspace of a Cassandra cluster (version 5 or later) that keeps all messages. The data
     directory then has a copy of them. Without this setting, they are in the data directory alone.
     See [Use Cassandra](operate.md#use-cassandra) before you change this on a server with data."""
 
-    counters: Valkey | None = None
+    counters: ValkeyUrl | None = None
     """The servers of Valkey or Redis (version 7 or later) that keep failed log-ins, upload quotas
     and similar counters. Without them, a restart or a takeover resets these counters. See
     [Use Valkey](operate.md#use-valkey)."""
@@ -199,10 +199,11 @@ class Storage(Struct, frozen=True, kw_only=True):
     """Hours between two [compactions](deletion.md#compaction), which remove deleted text from the
     data files. With 0, only `hearth admin compact` does."""
 
-    files: FilePlace = "disk"
-    """The place of pictures and files. `disk` means `blobs/` in the data directory. An S3
+    files: FileBackend = "disk"
+    """The place of images and files. `disk` means `blobs/` in the data directory. An S3
     [bucket](operate.md#files-in-a-bucket) needs the keys below. If there are files already, `hearth
-    files copy` brings them there."""
+    files copy` brings them there.
+    """
 
     s3_endpoint: BucketEndpoint | None = None
     """The URL of the S3 server. If it is not set, Hearth uses Amazon's server of `s3_region`.
@@ -218,11 +219,11 @@ class Storage(Struct, frozen=True, kw_only=True):
     s3_secret: BucketSecret | None = None
     """The secret of the access key. The environment variable keeps it out of the settings file."""
 
-    direct_downloads: Switch = False
+    direct_downloads: Boolean = False
     """Whether clients get the files of messages [straight from the
     bucket](files.md#direct-downloads-and-uploads). All clients must be able to reach it."""
 
-    direct_uploads: Switch = False
+    direct_uploads: Boolean = False
     """Whether clients send files straight to the bucket. Browsers need a CORS rule for this, which
     `hearth doctor files` prints. Photos and videos still pass through Hearth."""
 
@@ -231,7 +232,7 @@ class Storage(Struct, frozen=True, kw_only=True):
     set, they use the first URL of `s3_endpoint`."""
 
 
-class Media(Struct, frozen=True, kw_only=True):
+class MediaConfig(Struct, frozen=True, kw_only=True):
     """Limits for the files in messages."""
 
     file_bytes: Bytes = 100 << 20
@@ -251,9 +252,10 @@ class Media(Struct, frozen=True, kw_only=True):
 
     allowed_types: tuple[FileType, ...] = ()
     """The only files that messages can have, by type (`image/png`, `image/*`) or ending (`.pdf`).
-    An empty list allows all. The content decides the type of pictures, sounds and videos. For other
+    An empty list allows all. The content decides the type of images, sounds and videos. For other
     files the ending decides, then the client's own statement. Files of unknown type are
-    `application/octet-stream`."""
+    `application/octet-stream`.
+    """
 
     denied_types: tuple[FileType, ...] = ()
     """Files that no message can have, in the same form. This list wins over `allowed_types`."""
@@ -265,36 +267,37 @@ class Media(Struct, frozen=True, kw_only=True):
     cache_bytes: Annotated[
         int, Meta(ge=1 << 20, le=1 << 50, description="a whole number of bytes, at least 1 MiB")
     ] = 2 << 30
-    """Approximate size of `cache/`, which holds pictures in other sizes and formats. The pictures
-    that were not requested for the longest time are deleted, and created again when needed."""
+    """Approximate size of `cache/`, which holds images in other sizes and formats. The images
+    that were not requested for the longest time are deleted, and created again when needed.
+    """
 
 
-class Voice(Struct, frozen=True, kw_only=True):
+class VoiceConfig(Struct, frozen=True, kw_only=True):
     """Voice and video, which need a UDP port that clients can reach."""
 
-    udp: PlainAddress | None = None
+    udp: UdpAddress | None = None
     """Address and port for media. If it is not set, media uses the first TCP address of `listen` in
     `[http]` with the same port number: open this port for UDP too. Behind a proxy, set an address
     that people can reach directly."""
 
-    addresses: tuple[Ips, ...] = ()
+    addresses: tuple[MediaIp, ...] = ()
     """The IP addresses that clients send media to, the best first. Bots get the first IPv4 address.
     Set the public address if the server is behind NAT or in a container. If it is not set, each
     client gets the address by which it reached the server."""
 
-    guests_check: Switch = True
+    guests_check: Boolean = True
     """Whether people without an account can
     [test their connection](install.md#does-voice-get-through) on the page `/voice-check`. The page
     shows the addresses that calls use. Set `false` if these must stay unknown, for example behind
     another company's proxy."""
 
-    same_address: Switch = True
+    same_address: Boolean = True
     """Whether a bot must send media from the IP address of its gateway connection, so that nobody
     can receive another bot's audio. The log reports rejected media as `media from another address
     than the gateway connection`. If your network gives a bot two different addresses, set `false`:
     bots then hear others only after they have sent audio themselves."""
 
-    stun: ServerAddress | None = None
+    stun: StunAddress | None = None
     """A STUN server that tells Hearth its own public address, for a server behind NAT whose address
     changes. Hearth asks it from the media port, and tells browsers the result. Bots get `addresses`
     only. Without this setting, Hearth asks no STUN server. With `p2p`, browsers ask it too."""
@@ -307,7 +310,7 @@ class Voice(Struct, frozen=True, kw_only=True):
     """The secret that this server shares with the relays (`static-auth-secret` of coturn). Hearth
     derives a name and a password from it for each client, which are valid for one day."""
 
-    p2p: Switch = False
+    p2p: Boolean = False
     """Whether a call of two people can go [directly](client.md#calls-of-two) from browser to
     browser. Both people must turn it on in their settings, because each then learns the other's
     network address. To find their public addresses, the browsers ask the servers in `stun` and
@@ -332,10 +335,10 @@ class Voice(Struct, frozen=True, kw_only=True):
     with `processes = 2` and port 8080, open UDP 8080 and 8081."""
 
 
-class Outside(Struct, frozen=True, kw_only=True):
+class OutboundConfig(Struct, frozen=True, kw_only=True):
     """Requests that Hearth sends to other servers: to push services, to bots, for previews."""
 
-    allowed_hosts: tuple[OutsideHost, ...] = ()
+    allowed_hosts: tuple[OutboundHost, ...] = ()
     """Internal hosts that Hearth may send requests to, such as a push service in your own network.
     `HOST` means its ports 80 and 443, and `HOST:PORT` another port. All other requests go to public
     addresses and the ports 80 and 443 only, so that nobody can reach your network through Hearth.
@@ -348,19 +351,20 @@ class Outside(Struct, frozen=True, kw_only=True):
     `HTTPS_PROXY` and `NO_PROXY` instead."""
 
 
-class Previews(Struct, frozen=True, kw_only=True):
+class PreviewsConfig(Struct, frozen=True, kw_only=True):
     """[Previews of links](operate.md#link-previews) in messages, which Hearth makes."""
 
-    enabled: Switch = True
-    """Whether messages with links get a preview: title, description and picture of the page. For
+    enabled: Boolean = True
+    """Whether messages with links get a preview: title, description and image of the page. For
     this, Hearth sends requests to the servers that people link to. Set `false` if these servers
-    must not learn the address of yours."""
+    must not learn the address of yours.
+    """
 
     refused_domains: tuple[Domain, ...] = ()
     """Domains whose pages are never read. `example.org` includes all its subdomains."""
 
 
-class Gifs(Struct, frozen=True, kw_only=True):
+class GifsConfig(Struct, frozen=True, kw_only=True):
     """[GIF search](operate.md#gif-search). Favorites and recent GIFs work without it."""
 
     provider: Literal["klipy", "giphy"] = "klipy"
@@ -377,17 +381,17 @@ class Gifs(Struct, frozen=True, kw_only=True):
     """A compatible server that gets the requests and the key instead of the provider."""
 
 
-class Mail(Struct, frozen=True, kw_only=True):
+class EmailConfig(Struct, frozen=True, kw_only=True):
     """[E-mail](accounts.md#e-mail): digests of missed messages, password resets and warnings.
 
-    Hearth sends no mail until `server` and `sender` are set. `hearth doctor mail ADDRESS` sends a
-    test mail and says what is wrong.
+    Hearth sends no email until `server` and `sender` are set. `hearth doctor mail ADDRESS` sends a
+    test email and says what is wrong.
     """
 
-    server: MailServer | None = None
-    """The mail server that delivers Hearth's mails, such as that of your mail provider."""
+    server: SmtpHost | None = None
+    """The mail server that delivers Hearth's emails, such as that of your email provider."""
 
-    port: MailPort | None = None
+    port: SmtpPort | None = None
     """The port of the mail server. If it is not set, `tls` decides: 587 for `starttls`, 465 for
     `tls`, and 25 for `none`."""
 
@@ -396,24 +400,24 @@ class Mail(Struct, frozen=True, kw_only=True):
     from the start. `none` is only for a mail server on this machine. The certificate must be valid
     for the name in `server`."""
 
-    user: MailUser | None = None
+    user: SmtpUser | None = None
     """The user with which Hearth logs in at the mail server. Without it, Hearth does not log in."""
 
     password: Password | None = None
     """The password of `user`. The environment variable keeps it out of the settings file."""
 
-    sender: Sender | None = None
-    """The address that mails come from. Many mail servers accept only the address of `user`."""
+    sender: SenderAddress | None = None
+    """The address that emails come from. Many mail servers accept only the address of `user`."""
 
-    text: Switch = True
+    text: Boolean = True
     """Whether digests may contain the text of messages. Every person can also turn it off for
     themselves. Without text, a digest has only the number of messages, and names nobody."""
 
 
-class Push(Struct, frozen=True, kw_only=True):
+class PushConfig(Struct, frozen=True, kw_only=True):
     """[Notifications](notifications.md#push-services) on devices where no client is open."""
 
-    contact: Email | None = None
+    contact: ContactAddress | None = None
     """Your e-mail address, which push services get with each notification. They write to it if this
     server causes problems. Apple refuses notifications without a contact. If `public_url` in
     `[http]` is an `https` address with a domain, that address is the default."""
@@ -424,15 +428,15 @@ class Push(Struct, frozen=True, kw_only=True):
     apps without keys. `never` means that devices learn only that there is something new. People can
     also turn text off for themselves."""
 
-    fcm_account: File | None = None
+    fcm_account: FilePath | None = None
     """The file with a Google service account, in JSON. Android apps that register with Firebase
     Cloud Messaging then get notifications. Google learns which device gets one, and when."""
 
 
-class Updates(Struct, frozen=True, kw_only=True):
+class UpdatesConfig(Struct, frozen=True, kw_only=True):
     """[Upgrades](upgrade.md), and the way back."""
 
-    url: ReleasePage | None = None
+    url: ReleaseUrl | None = None
     """A page that names the files of the newest release, such as its list of hashes. Hearth reads
     it at each start and once a day, and tells the operators of a newer version. It installs
     nothing. Without this setting, Hearth asks nobody."""
@@ -441,7 +445,7 @@ class Updates(Struct, frozen=True, kw_only=True):
     """The public key whose signature `hearth upgrade` demands. If it is not set, it is the key that
     has signed the installed version."""
 
-    snapshot: Switch = True
+    snapshot: Boolean = True
     """Whether Hearth makes a snapshot before a new version changes the form of the data. Without
     one, `hearth rollback` cannot go back. Set `false` only if you make a backup yourself."""
 
@@ -452,7 +456,7 @@ class Updates(Struct, frozen=True, kw_only=True):
     accounts that people have deleted since the upgrade."""
 
 
-class Cluster(Struct, frozen=True, kw_only=True):
+class ClusterConfig(Struct, frozen=True, kw_only=True):
     """[Several machines](grow.md#several-machines) that serve one Hearth.
 
     If `address` is set, this machine is a node of a cluster. All nodes serve people, and one of
@@ -485,7 +489,7 @@ class Cluster(Struct, frozen=True, kw_only=True):
     """The place of this machine. Voice channels can choose a region for their calls."""
 
 
-class Source(Struct, frozen=True):
+class ConfigSource(Struct, frozen=True):
     """Where the settings come from. They are named `section.key`."""
 
     file: Path | None = None
@@ -498,60 +502,60 @@ class Source(Struct, frozen=True):
 class Config(Struct, frozen=True, kw_only=True):
     """All settings, with one field for each section."""
 
-    server: Server = field(default_factory=Server)
-    http: Http = field(default_factory=Http)
-    tls: Tls = field(default_factory=Tls)
-    setup: Setup = field(default_factory=Setup)
-    metrics: Metrics = field(default_factory=Metrics)
-    log: Log = field(default_factory=Log)
-    limits: Limits = field(default_factory=Limits)
-    registration: Registration = field(default_factory=Registration)
-    applications: Applications = field(default_factory=Applications)
-    discovery: Discovery = field(default_factory=Discovery)
-    console: Console = field(default_factory=Console)
-    storage: Storage = field(default_factory=Storage)
-    backups: Backups = field(default_factory=Backups)
-    media: Media = field(default_factory=Media)
-    voice: Voice = field(default_factory=Voice)
-    push: Push = field(default_factory=Push)
-    outside: Outside = field(default_factory=Outside)
-    previews: Previews = field(default_factory=Previews)
-    gifs: Gifs = field(default_factory=Gifs)
-    interactions: Interactions = field(default_factory=Interactions)
-    moderation: Moderation = field(default_factory=Moderation)
-    imports: Imports = field(default_factory=Imports)
-    mail: Mail = field(default_factory=Mail)
-    updates: Updates = field(default_factory=Updates)
-    cluster: Cluster = field(default_factory=Cluster)
-    sso: dict[str, Sso] = {}
+    server: ServerConfig = field(default_factory=ServerConfig)
+    http: HttpConfig = field(default_factory=HttpConfig)
+    tls: TlsConfig = field(default_factory=TlsConfig)
+    setup: SetupConfig = field(default_factory=SetupConfig)
+    metrics: MetricsConfig = field(default_factory=MetricsConfig)
+    log: LogConfig = field(default_factory=LogConfig)
+    limits: LimitsConfig = field(default_factory=LimitsConfig)
+    registration: RegistrationConfig = field(default_factory=RegistrationConfig)
+    applications: ApplicationsConfig = field(default_factory=ApplicationsConfig)
+    discovery: DiscoveryConfig = field(default_factory=DiscoveryConfig)
+    console: ConsoleConfig = field(default_factory=ConsoleConfig)
+    storage: StorageConfig = field(default_factory=StorageConfig)
+    backups: BackupsConfig = field(default_factory=BackupsConfig)
+    media: MediaConfig = field(default_factory=MediaConfig)
+    voice: VoiceConfig = field(default_factory=VoiceConfig)
+    push: PushConfig = field(default_factory=PushConfig)
+    outside: OutboundConfig = field(default_factory=OutboundConfig)
+    previews: PreviewsConfig = field(default_factory=PreviewsConfig)
+    gifs: GifsConfig = field(default_factory=GifsConfig)
+    interactions: InteractionsConfig = field(default_factory=InteractionsConfig)
+    moderation: ModerationConfig = field(default_factory=ModerationConfig)
+    imports: ImportsConfig = field(default_factory=ImportsConfig)
+    mail: EmailConfig = field(default_factory=EmailConfig)
+    updates: UpdatesConfig = field(default_factory=UpdatesConfig)
+    cluster: ClusterConfig = field(default_factory=ClusterConfig)
+    sso: dict[str, SsoConfig] = {}
     """The sections `[sso.ID]`, by ID. They are not in `SECTIONS`, because there can be several."""
-    source: Source = field(default_factory=Source)
+    source: ConfigSource = field(default_factory=ConfigSource)
 
 
 SECTIONS: dict[str, type[Struct]] = {
-    "server": Server,
-    "http": Http,
-    "tls": Tls,
-    "setup": Setup,
-    "metrics": Metrics,
-    "log": Log,
-    "limits": Limits,
-    "registration": Registration,
-    "applications": Applications,
-    "discovery": Discovery,
-    "console": Console,
-    "storage": Storage,
-    "backups": Backups,
-    "media": Media,
-    "voice": Voice,
-    "push": Push,
-    "outside": Outside,
-    "previews": Previews,
-    "gifs": Gifs,
-    "interactions": Interactions,
-    "moderation": Moderation,
-    "imports": Imports,
-    "mail": Mail,
-    "updates": Updates,
-    "cluster": Cluster,
+    "server": ServerConfig,
+    "http": HttpConfig,
+    "tls": TlsConfig,
+    "setup": SetupConfig,
+    "metrics": MetricsConfig,
+    "log": LogConfig,
+    "limits": LimitsConfig,
+    "registration": RegistrationConfig,
+    "applications": ApplicationsConfig,
+    "discovery": DiscoveryConfig,
+    "console": ConsoleConfig,
+    "storage": StorageConfig,
+    "backups": BackupsConfig,
+    "media": MediaConfig,
+    "voice": VoiceConfig,
+    "push": PushConfig,
+    "outside": OutboundConfig,
+    "previews": PreviewsConfig,
+    "gifs": GifsConfig,
+    "interactions": InteractionsConfig,
+    "moderation": ModerationConfig,
+    "imports": ImportsConfig,
+    "mail": EmailConfig,
+    "updates": UpdatesConfig,
+    "cluster": ClusterConfig,
 }

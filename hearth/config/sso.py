@@ -4,10 +4,10 @@ from typing import Annotated, Literal
 
 from msgspec import Meta, Struct
 
-PROVIDER_ID = r"[a-z0-9]{1,32}"
+PROVIDER_ID_PATTERN = r"[a-z0-9]{1,32}"
 """IDs have no underscores, because these separate the parts of an environment variable."""
 
-Issuer = Annotated[
+IssuerUrl = Annotated[
     str,
     Meta(
         pattern=r"^(https://[A-Za-z0-9-]+(\.[A-Za-z0-9-]+)*|https://\[[0-9A-Fa-f:]+\]"
@@ -37,14 +37,14 @@ ProviderName = Annotated[
 ]
 
 
-class Sso(Struct, frozen=True, kw_only=True):
+class SsoConfig(Struct, frozen=True, kw_only=True):
     """A provider for [single sign-on](sign-in.md#single-sign-on) by OpenID Connect.
 
     Each provider has a section of its own. Replace `ID` with up to 32 lowercase letters and digits.
     `hearth doctor sso` checks the providers, and prints the redirect address that each one needs.
     """
 
-    issuer: Issuer | None = None
+    issuer: IssuerUrl | None = None
     """The address of the provider, without `/.well-known/openid-configuration`. It is required.
     Accounts are linked to this address: if it changes, people must link them again."""
 

@@ -10,36 +10,36 @@ from typing import Annotated, Literal, Self
 
 from msgspec import Meta
 
-Port = r"(6553[0-5]|655[0-2]\d|65[0-4]\d\d|6[0-4]\d{3}|[1-5]\d{4}|\d{1,4})"
-Address = Annotated[
+PORT_PATTERN = r"(6553[0-5]|655[0-2]\d|65[0-4]\d\d|6[0-4]\d{3}|[1-5]\d{4}|\d{1,4})"
+ListenAddress = Annotated[
     str,
     Meta(
-        pattern=rf"^(([^\s:,\[\]/]+|\[[0-9A-Fa-f:.%]+\]):{Port}|unix:[^\s,]+|inherited)$",
+        pattern=rf"^(([^\s:,\[\]/]+|\[[0-9A-Fa-f:.%]+\]):{PORT_PATTERN}|unix:[^\s,]+|inherited)$",
         description="HOST:PORT, such as 127.0.0.1:8080 or [::]:8080, unix:PATH or inherited, "
         "or a list of these",
     ),
 ]
-HostPort = rf"^([^\s:,\[\]/]+|\[[0-9A-Fa-f:.%]+\]):{Port}$"
-PlainAddress = Annotated[
+HOST_PORT_PATTERN = rf"^([^\s:,\[\]/]+|\[[0-9A-Fa-f:.%]+\]):{PORT_PATTERN}$"
+UdpAddress = Annotated[
     str,
     Meta(
-        pattern=HostPort,
+        pattern=HOST_PORT_PATTERN,
         description="HOST:PORT, such as 0.0.0.0:8080 or [::]:8080",
         examples=["0.0.0.0:8080"],
     ),
 ]
-ServerAddress = Annotated[
+StunAddress = Annotated[
     str,
     Meta(
-        pattern=HostPort,
+        pattern=HOST_PORT_PATTERN,
         description="HOST:PORT, such as stun.example.org:3478",
         examples=["stun.example.org:3478"],
     ),
 ]
-OutsideHost = Annotated[
+OutboundHost = Annotated[
     str,
     Meta(
-        pattern=rf"^([^\s:,\[\]/?#@]+|\[[0-9A-Fa-f:.]+\])(:{Port})?$",
+        pattern=rf"^([^\s:,\[\]/?#@]+|\[[0-9A-Fa-f:.]+\])(:{PORT_PATTERN})?$",
         description="HOST or HOST:PORT, such as ntfy.lan or 192.168.1.5:8090, or a list of these",
     ),
 ]
@@ -50,7 +50,7 @@ Domain = Annotated[
         description="a domain such as example.org, or a list of these",
     ),
 ]
-MailServer = Annotated[
+SmtpHost = Annotated[
     str,
     Meta(
         pattern=r"^([^\s:,\[\]/@]+|[0-9A-Fa-f]*:[0-9A-Fa-f]*:[0-9A-Fa-f:.]*)$",
@@ -58,10 +58,10 @@ MailServer = Annotated[
         examples=["smtp.example.org"],
     ),
 ]
-MailPort = Annotated[
+SmtpPort = Annotated[
     int, Meta(ge=1, le=65535, description="a number from 1 to 65535", examples=[587])
 ]
-MailUser = Annotated[
+SmtpUser = Annotated[
     str,
     Meta(
         min_length=1,
@@ -79,7 +79,7 @@ Password = Annotated[
         examples=["the password of this user"],
     ),
 ]
-Sender = Annotated[
+SenderAddress = Annotated[
     str,
     Meta(
         pattern=r"^[!-;=?A-~]{1,64}@[0-9A-Za-z.-]{1,185}$",
@@ -95,7 +95,7 @@ Origin = Annotated[
         examples=["https://chat.example.org"],
     ),
 ]
-ReleasePage = Annotated[
+ReleaseUrl = Annotated[
     str,
     Meta(
         pattern=r"^https?://[^/?#\s]+(/\S*)?$",
@@ -119,7 +119,7 @@ Secret = Annotated[
         examples=["a-long-random-text"],
     ),
 ]
-Database = Annotated[
+PostgresUrl = Annotated[
     str,
     Meta(
         pattern=r"^postgres(ql)?://[!-~]+$",
@@ -127,7 +127,7 @@ Database = Annotated[
         examples=["postgresql://hearth:password@db.example.org/hearth"],
     ),
 ]
-Keyspace = Annotated[
+CassandraUrl = Annotated[
     str,
     Meta(
         pattern=r"^cassandra://[!-~]+$",
@@ -135,7 +135,7 @@ Keyspace = Annotated[
         examples=["cassandra://hearth:password@db1.example.org,db2.example.org/hearth"],
     ),
 ]
-Valkey = Annotated[
+ValkeyUrl = Annotated[
     str,
     Meta(
         pattern=r"^(valkey|redis)s?://[!-~]+$",
@@ -143,7 +143,7 @@ Valkey = Annotated[
         examples=["valkey://:password@db1.example.org,db2.example.org"],
     ),
 ]
-File = Annotated[Path, Meta(description="the name of a file", examples=["/etc/hearth/tls.pem"])]
+FilePath = Annotated[Path, Meta(description="the name of a file", examples=["/etc/hearth/tls.pem"])]
 KeyFile = Annotated[Path, Meta(description="the name of a file", examples=["/etc/hearth/tls.key"])]
 NodeName = Annotated[
     str,
@@ -168,8 +168,8 @@ NodeRoles = Annotated[
 Seconds = Annotated[float, Meta(gt=0, le=3600, description="seconds, above 0 and at most 3600")]
 Bytes = Annotated[int, Meta(ge=0, le=1 << 50, description="a whole number of bytes")]
 Kbps = Annotated[int, Meta(ge=0, le=100_000_000, description="a whole number of kbit/s")]
-Switch = Annotated[bool, Meta(description="true or false")]
-Workers = (
+Boolean = Annotated[bool, Meta(description="true or false")]
+WorkerCount = (
     Annotated[int, Meta(ge=1, le=64, description='a number from 1 to 64, or "auto"')]
     | Literal["auto"]
 )
@@ -188,7 +188,7 @@ GuildId = Annotated[
         description="the ID of a community in quotes, or a list of IDs",
     ),
 ]
-FilePlace = Annotated[
+FileBackend = Annotated[
     str,
     Meta(
         pattern=r"^(disk|s3://[A-Za-z0-9][A-Za-z0-9._-]{1,62}(/[A-Za-z0-9_-][A-Za-z0-9._-]*)*)$",
@@ -240,7 +240,7 @@ TurnUrl = Annotated[
     ),
 ]
 
-Email = Annotated[
+ContactAddress = Annotated[
     str,
     Meta(
         pattern=r"^[^\s@<>,:]+@[^\s@<>,:]+\.[^\s@<>,:.]+$",
@@ -272,7 +272,7 @@ class Ip(str):
         return super().__new__(cls, str(ipaddress.ip_address(text)))
 
 
-class NodePlace(str):
+class IpPort(str):
     """The IP address and port of a node."""
 
     __slots__ = ()
@@ -282,7 +282,7 @@ class NodePlace(str):
 
         Nodes compare the senders of datagrams with the addresses in the settings.
         """
-        found = re.fullmatch(rf"([0-9.]+|\[[0-9A-Fa-f:.]+\]):{Port}", text)
+        found = re.fullmatch(rf"([0-9.]+|\[[0-9A-Fa-f:.]+\]):{PORT_PATTERN}", text)
         if found is None:
             raise ValueError("no address")
         host = ipaddress.ip_address(found[1].strip("[]"))
@@ -291,14 +291,14 @@ class NodePlace(str):
 
 
 NodeAddress = Annotated[
-    NodePlace,
+    IpPort,
     Meta(
         description="IP:PORT, such as 10.0.0.1:7000 or [fd00::1]:7000",
         examples=["10.0.0.1:7000"],
     ),
 ]
-Networks = Annotated[
+TrustedProxy = Annotated[
     Network,
     Meta(description="an address, a network such as 10.0.0.0/8 or unix, or a list of these"),
 ]
-Ips = Annotated[Ip, Meta(description="an IP address, or a list of these")]
+MediaIp = Annotated[Ip, Meta(description="an IP address, or a list of these")]

@@ -1,1 +1,1 @@
-"""The rules of Hearth: pure values and functions, no I/O, no clock, no randomness."""
+"""Models, events and rules. Pure code: no I/O, clock or randomness."""

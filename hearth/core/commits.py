@@ -7,107 +7,104 @@ from typing import Any, cast, get_args
 import msgspec
 from msgspec import Struct
 
+from hearth.core.bots.application_emojis import ApplicationEmoji
+from hearth.core.bots.commands.models import ApplicationCommand, CommandPermissions
+from hearth.core.bots.interactions.events import EphemeralCreate, EphemeralDelete, EphemeralUpdate
+from hearth.core.bots.interactions.models import EphemeralMessage, Interaction
+from hearth.core.bots.request_log import RequestLog
+from hearth.core.community.models import (
+    InviteTargets,
+    JoinRequest,
+    OnboardingAnswers,
+    VanityUrl,
+    WelcomeSettings,
+)
+from hearth.core.community.scheduled_events.models import Attendance, ScheduledEvent
+from hearth.core.community.templates import Template
 from hearth.core.events.all import EVENTS
-from hearth.core.events.automod import ProfileActionExecuted
 from hearth.core.events.base import Event
-from hearth.core.events.interactions import EphemeralCreate, EphemeralDelete, EphemeralUpdate
-from hearth.core.events.private import (
-    PrivateChannelCreate,
-    PrivateChannelDelete,
-    PrivateChannelUpdate,
-)
-from hearth.core.events.social import FriendPresence
-from hearth.core.events.threads import ThreadMembersUpdate
-from hearth.core.imports.state import Import, ImportCursor, ImportedPage, ImportedThing
-from hearth.core.models.accounts import (
-    Account,
-    OneTimeLink,
-    RecoveryCode,
-    SecondFactor,
-    TokenUse,
-)
-from hearth.core.models.announcements import Crosspost
-from hearth.core.models.application_emojis import ApplicationEmoji
-from hearth.core.models.assets import Asset
-from hearth.core.models.attachments import PendingUpload, StoredFile
-from hearth.core.models.audit import AuditEntry
-from hearth.core.models.authors import (
+from hearth.core.guilds.audit_log import AuditEntry
+from hearth.core.guilds.bans import Ban, BanSweep
+from hearth.core.guilds.channels import Channel
+from hearth.core.guilds.invites import Invite
+from hearth.core.guilds.members import Departure, Member
+from hearth.core.guilds.models import Guild, Snapshot
+from hearth.core.guilds.roles import Role
+from hearth.core.imports.claims.models import (
+    AuthorClaim,
     AuthorSweep,
-    Claim,
     ClaimRequest,
     ClaimSecret,
     FormerAccess,
     ImportedAuthor,
+    ImportOrigin,
     Objection,
-    Origin,
 )
-from hearth.core.models.automod import AutomodRule
-from hearth.core.models.bans import Ban, BanSweep
-from hearth.core.models.channels import Channel
-from hearth.core.models.commands import Command, CommandPermissions
-from hearth.core.models.desk import Arrival, FormerName, MemberFlag, ModeratorNote, Visit
-from hearth.core.models.devices import DeviceUse, StoredDevice
-from hearth.core.models.emojis import Emoji, EmojiImage
-from hearth.core.models.erasure import Copy, Erasure, KeptTitle
-from hearth.core.models.exports import GuildExport, Harvest
-from hearth.core.models.guilds import Guild, Snapshot
-from hearth.core.models.integrations import Integration
-from hearth.core.models.interactions import EphemeralMessage, Interaction
-from hearth.core.models.invites import Invite
-from hearth.core.models.mail import Digest, KnownDevice, MailAddress, QueuedLetter
-from hearth.core.models.maintenance import Figures, StoredSettings
-from hearth.core.models.members import Departure, Member
-from hearth.core.models.mentions import Mention
-from hearth.core.models.notifying import Decisions
-from hearth.core.models.oauth import AccessToken, Authorization, AuthorizationCode, SigningKey
-from hearth.core.models.operators import Alert, OperatorEntry
-from hearth.core.models.polls import OpenPoll
-from hearth.core.models.presence import Presence, showing
-from hearth.core.models.private import Recipient, as_member
-from hearth.core.models.reports import Appeal, Report
-from hearth.core.models.request_log import RequestLog
-from hearth.core.models.roles import Role
-from hearth.core.models.saved import SavedMessage
-from hearth.core.models.scheduled import ScheduledLogin, ScheduledMessage
-from hearth.core.models.scheduled_events import Attendance, ScheduledEvent
-from hearth.core.models.settings import (
-    DismissedMention,
-    NotificationSettings,
-    PinAck,
-    Setting,
+from hearth.core.imports.models import ImportCursor, ImportedEntity, ImportedPage, ImportRun
+from hearth.core.messages.announcements import Crosspost
+from hearth.core.messages.dms.events import DmChannelCreate, DmChannelDelete, DmChannelUpdate
+from hearth.core.messages.dms.models import Recipient, as_member
+from hearth.core.messages.erasure.models import Erasure, MessageCopy, RetainedTitle
+from hearth.core.messages.expressions.emojis import Emoji, EmojiImage
+from hearth.core.messages.expressions.stickers import Sticker
+from hearth.core.messages.files.assets import Asset
+from hearth.core.messages.files.attachments import PendingUpload, StoredFile
+from hearth.core.messages.mentions import Mention
+from hearth.core.messages.polls.models import OpenPoll
+from hearth.core.messages.saved.models import SavedMessage
+from hearth.core.messages.scheduled.models import ScheduledLogin, ScheduledMessage
+from hearth.core.moderation.automod.models import AutomodRule
+from hearth.core.moderation.events import ProfileActionExecuted
+from hearth.core.moderation.member_records import (
+    FormerName,
+    JoinSource,
+    LastSeen,
+    MemberFlag,
+    ModeratorNote,
 )
-from hearth.core.models.sign_in import Identity, Passkey, UsedChallenge
-from hearth.core.models.social import Note, Relationship
-from hearth.core.models.sounds import Sound
-from hearth.core.models.stickers import Sticker
-from hearth.core.models.templates import Template
-from hearth.core.models.threads import ThreadCount, ThreadMember
-from hearth.core.models.undo import (
+from hearth.core.moderation.reports.models import Appeal, Report
+from hearth.core.moderation.undo.models import (
     DeletedChannel,
-    KeptBlob,
-    KeptMember,
-    KeptMessage,
     ModeratorAction,
+    RetainedBlob,
+    RetainedMember,
+    RetainedMessage,
 )
-from hearth.core.models.users import Application, Credential, ReadState, Token, User
-from hearth.core.models.voice import Call, StageInstance, VoiceChannel, VoiceState
-from hearth.core.models.webhooks import Webhook, WebhookUse
-from hearth.core.models.welcome import (
-    InviteTargets,
-    JoinRequest,
-    OnboardingAnswers,
-    VanityAddress,
-    Welcome,
+from hearth.core.notifications.email.models import Digest, EmailAddress, KnownDevice, QueuedEmail
+from hearth.core.notifications.models import StoredDecisions
+from hearth.core.notifications.push.models import DeviceUse, StoredDevice
+from hearth.core.oauth.integrations import Integration
+from hearth.core.oauth.models import AccessToken, Authorization, AuthorizationCode, SigningKey
+from hearth.core.operator.exports import GuildExport, Harvest
+from hearth.core.operator.maintenance import StatisticsSample, StoredSettings
+from hearth.core.operator.models import Alert, OperatorLogEntry
+from hearth.core.threads.events import ThreadMembersUpdate
+from hearth.core.threads.models import ThreadCount, ThreadMember
+from hearth.core.threads.snapshots import (
+    THREAD_ENTITY_TYPES,
+    apply_thread_changes,
+    ended_memberships,
 )
-from hearth.core.threads import CHANGING, memberships_ended, threads_after
+from hearth.core.users.auth.login_methods import Passkey, SsoIdentity, UsedChallenge
+from hearth.core.users.auth.models import Account, OneTimeLink, RecoveryCode, SecondFactor, TokenUse
+from hearth.core.users.events import FriendPresence
+from hearth.core.users.models import Application, Credential, ReadState, Token, User
+from hearth.core.users.presence import Presence, intern_presence
+from hearth.core.users.relationships import Relationship, UserNote
+from hearth.core.users.settings import DismissedMention, NotificationSettings, PinAck, UserSetting
+from hearth.core.voice.models import Call, StageInstance, VoiceChannel, VoiceState
+from hearth.core.voice.soundboard import Sound
+from hearth.core.webhooks.models import Webhook, WebhookUse
 from hearth.core.wire_names import WIRE_NAMES, get_wire_name, wire_name
 
 
 @wire_name("Loaded")
-class Loaded(Struct, frozen=True, gc=False, array_like=True):
-    """The state in which an owner has read a home. It precedes the home's commits (decision 0126).
+class AggregateLoaded(Struct, frozen=True, gc=False, array_like=True):
+    """The state in which an owner has read an aggregate.
 
-    It travels alone in a commit of no home, which workers of earlier versions ignore.
+    It precedes the aggregate's commits (decision 0126).
+
+    It travels alone in a commit of no aggregate, which workers of earlier versions ignore.
     """
 
     key: int
@@ -116,8 +113,8 @@ class Loaded(Struct, frozen=True, gc=False, array_like=True):
     counts: list[ThreadCount]
 
 
-Noun = (
-    Loaded
+Entity = (
+    AggregateLoaded
     | Guild
     | Channel
     | ThreadMember
@@ -135,28 +132,28 @@ Noun = (
     | OneTimeLink
     | Passkey
     | UsedChallenge
-    | Identity
+    | SsoIdentity
     | Application
     | ApplicationEmoji
     | RequestLog
-    | Command
+    | ApplicationCommand
     | CommandPermissions
     | ReadState
     | Mention
     | AuditEntry
     | Recipient
-    | OperatorEntry
+    | OperatorLogEntry
     | Alert
     | StoredSettings
-    | Figures
+    | StatisticsSample
     | Emoji
     | EmojiImage
     | Sticker
     | Sound
     | OpenPoll
     | Crosspost
-    | Copy
-    | KeptTitle
+    | MessageCopy
+    | RetainedTitle
     | Erasure
     | Webhook
     | WebhookUse
@@ -168,30 +165,30 @@ Noun = (
     | Appeal
     | ModeratorAction
     | DeletedChannel
-    | KeptMember
-    | KeptMessage
-    | KeptBlob
-    | Import
+    | RetainedMember
+    | RetainedMessage
+    | RetainedBlob
+    | ImportRun
     | ImportCursor
-    | ImportedThing
+    | ImportedEntity
     | ImportedPage
-    | Arrival
+    | JoinSource
     | FormerName
     | MemberFlag
     | ModeratorNote
-    | Visit
-    | Origin
+    | LastSeen
+    | ImportOrigin
     | ImportedAuthor
     | FormerAccess
-    | Claim
+    | AuthorClaim
     | ClaimRequest
     | ClaimSecret
     | AuthorSweep
     | Objection
     | Invite
     | InviteTargets
-    | VanityAddress
-    | Welcome
+    | VanityUrl
+    | WelcomeSettings
     | OnboardingAnswers
     | JoinRequest
     | Authorization
@@ -200,8 +197,8 @@ Noun = (
     | SigningKey
     | Integration
     | Relationship
-    | Note
-    | Setting
+    | UserNote
+    | UserSetting
     | NotificationSettings
     | PinAck
     | DismissedMention
@@ -224,35 +221,36 @@ Noun = (
     | VoiceChannel
     | StageInstance
     | Call
-    | Decisions
-    | MailAddress
-    | QueuedLetter
+    | StoredDecisions
+    | EmailAddress
+    | QueuedEmail
     | Digest
     | KnownDevice
 )
 """Every type that can be stored or published. A new stored type needs a row here."""
 
 
-_SIGHT = frozenset({Guild, Channel, Role, Integration})
+_VISIBILITY_TYPES = frozenset({Guild, Channel, Role, Integration})
 
 
-def _is_thread(noun: Noun) -> bool:
-    return type(noun) is Channel and noun.is_thread
+def _is_thread(entity: Entity) -> bool:
+    return type(entity) is Channel and entity.is_thread
 
 
 class Commit(Struct, gc=False):
-    """One change of one home: the stored objects that it saves and deletes, and the events.
+    """One change of one aggregate: the stored objects that it saves and deletes, and the events.
 
-    `n` numbers the commits of a home without gaps, and `epoch` belongs to the owner. The owner and
-    every process that follows the home apply a commit by the same `World.receive`.
+    `version` numbers the commits of an aggregate without gaps, and `epoch` belongs to the owner.
+    The owner and every process that follows the aggregate apply a commit by the same
+    `World.receive`.
     """
 
-    home: int
+    aggregate_id: int
     epoch: int
-    n: int
-    save: Sequence[Noun] = ()
-    delete: Sequence[Noun] = ()
-    tell: Sequence[Event] = ()
+    version: int
+    save: Sequence[Entity] = ()
+    delete: Sequence[Entity] = ()
+    events: Sequence[Event] = ()
     is_presence: bool = False
     """Whether the commit only shows people as online or offline. `__post_init__` sets it.
 
@@ -267,21 +265,21 @@ class Commit(Struct, gc=False):
             self.is_presence = {*map(type, save), *map(type, delete)} == {Presence}
 
     @property
-    def loaded(self) -> Loaded | None:
-        """Return the content of a commit that only says that a home was loaded."""
-        return self.save[0] if self.save and isinstance(self.save[0], Loaded) else None
+    def loaded(self) -> AggregateLoaded | None:
+        """Return the content of a commit that only says that an aggregate was loaded."""
+        return self.save[0] if self.save and isinstance(self.save[0], AggregateLoaded) else None
 
     @property
-    def moves_sight(self) -> bool:
+    def changes_visibility(self) -> bool:
         """Return whether the commit may change which channels members see."""
-        for nouns in (self.save, self.delete):
-            for noun in nouns:
-                if type(noun) in _SIGHT and not _is_thread(noun):
+        for entities in (self.save, self.delete):
+            for entity in entities:
+                if type(entity) in _VISIBILITY_TYPES and not _is_thread(entity):
                     return True
         return False
 
 
-IN_SNAPSHOT: dict[type[Any], tuple[str, str]] = {
+SNAPSHOT_TABLES: dict[type[Any], tuple[str, str]] = {
     Channel: ("channels", "id"),
     Role: ("roles", "id"),
     Member: ("members", "user_id"),
@@ -307,86 +305,90 @@ _CHANGED_IN_PLACE = {"members", "users", "presences", "recipients"}
 
 
 def with_capped_bots(
-    before: Snapshot | None, save: Sequence[Noun], delete: Sequence[Noun]
-) -> Sequence[Noun]:
+    before: Snapshot | None, save: Sequence[Entity], delete: Sequence[Entity]
+) -> Sequence[Entity]:
     """Return `save`, and the integrations of capped bots whose sponsors change or leave.
 
     These bots may see other channels afterwards. A saved integration makes every process look.
     """
     if before is None or before.guild is None or not before.guild.bots_capped:
         return save
-    nouns = (*save, *delete)
-    changed = {noun.user_id for noun in nouns if isinstance(noun, Member)}
-    named = {noun.bot_id for noun in nouns if isinstance(noun, Integration)}
-    kept = (each for each in before.integrations.values() if each.bot_id not in named)
-    return [*save, *(each for each in kept if each.user_id in changed)]
+    entities = (*save, *delete)
+    changed = {entity.user_id for entity in entities if isinstance(entity, Member)}
+    named = {entity.bot_id for entity in entities if isinstance(entity, Integration)}
+    unchanged = (
+        integration
+        for integration in before.integrations.values()
+        if integration.bot_id not in named
+    )
+    return [*save, *(each for each in unchanged if each.user_id in changed)]
 
 
 def with_left_threads(
-    before: Snapshot | None, delete: Sequence[Noun], tell: Sequence[Event]
+    before: Snapshot | None, delete: Sequence[Entity], events: Sequence[Event]
 ) -> Sequence[Event]:
-    """Return `tell`, and an event for each active thread whose members leave the guild."""
+    """Return `events`, and an event for each active thread whose members leave the guild."""
     if before is None or not before.threads:
-        return tell
-    ended = memberships_ended(before.threads.values(), delete)
-    return [*tell, *(ThreadMembersUpdate(id, removed=user_ids) for id, user_ids in ended.items())]
+        return events
+    ended = ended_memberships(before.threads.values(), delete)
+    return [*events, *(ThreadMembersUpdate(id, removed=user_ids) for id, user_ids in ended.items())]
 
 
-def _show(snapshot: Snapshot, presence: Presence) -> None:
+def _apply_presence(snapshot: Snapshot, presence: Presence) -> None:
     # Equal IDs share one object, which saves 48 bytes for each person online.
     member = snapshot.members.get(presence.user_id)
-    snapshot.presences[(member or presence).user_id] = showing(presence)
+    snapshot.presences[(member or presence).user_id] = intern_presence(presence)
 
 
-def apply(before: Snapshot, commit: Commit) -> Snapshot:
+def apply_commit(before: Snapshot, commit: Commit) -> Snapshot:
     """Return the snapshot after `commit`. Small tables are copied, large ones change in place."""
     if commit.is_presence and not commit.delete:
-        for shown in cast("Sequence[Presence]", commit.save):
-            _show(before, shown)
-        before.n = commit.n
+        for presence in cast("Sequence[Presence]", commit.save):
+            _apply_presence(before, presence)
+        before.n = commit.version
         return before
-    after: dict[str, Any] = {"n": commit.n}
+    after: dict[str, Any] = {"n": commit.version}
 
     def table(name: str) -> dict[int, Any]:
         if name not in after:
-            held = getattr(before, name)
-            after[name] = held if name in _CHANGED_IN_PLACE else dict(held)
+            current = getattr(before, name)
+            after[name] = current if name in _CHANGED_IN_PLACE else dict(current)
         return after[name]
 
-    for noun in commit.save:
-        if isinstance(noun, Guild):
-            after["guild"] = noun
-        elif isinstance(noun, ScheduledEvent) and not noun.is_open:
-            table("scheduled_events").pop(noun.id, None)
-        elif isinstance(noun, Presence):
-            _show(before, noun)
-        elif (place := IN_SNAPSHOT.get(type(noun))) is not None and not _is_thread(noun):
-            table(place[0])[getattr(noun, place[1])] = noun
-            if isinstance(noun, Recipient):
-                table("members")[noun.user_id] = as_member(noun)
-    for noun in commit.delete:
-        place = IN_SNAPSHOT.get(type(noun))
+    for entity in commit.save:
+        if isinstance(entity, Guild):
+            after["guild"] = entity
+        elif isinstance(entity, ScheduledEvent) and not entity.is_open:
+            table("scheduled_events").pop(entity.id, None)
+        elif isinstance(entity, Presence):
+            _apply_presence(before, entity)
+        elif (location := SNAPSHOT_TABLES.get(type(entity))) is not None and not _is_thread(entity):
+            table(location[0])[getattr(entity, location[1])] = entity
+            if isinstance(entity, Recipient):
+                table("members")[entity.user_id] = as_member(entity)
+    for entity in commit.delete:
+        location = SNAPSHOT_TABLES.get(type(entity))
         # A deleted user may still be the author of messages, so their object stays.
-        if place is not None and not isinstance(noun, User) and not _is_thread(noun):
-            table(place[0]).pop(getattr(noun, place[1]), None)
-            if isinstance(noun, Member):
-                table("presences").pop(noun.user_id, None)
-            elif isinstance(noun, Recipient):
-                table("members").pop(noun.user_id, None)
-    if any(type(noun) in CHANGING for noun in commit.save) or any(
-        type(noun) in CHANGING or type(noun) is Member for noun in commit.delete
+        if location is not None and not isinstance(entity, User) and not _is_thread(entity):
+            table(location[0]).pop(getattr(entity, location[1]), None)
+            if isinstance(entity, Member):
+                table("presences").pop(entity.user_id, None)
+            elif isinstance(entity, Recipient):
+                table("members").pop(entity.user_id, None)
+    if any(type(entity) in THREAD_ENTITY_TYPES for entity in commit.save) or any(
+        type(entity) in THREAD_ENTITY_TYPES or type(entity) is Member for entity in commit.delete
     ):
-        after |= threads_after(before, commit.save, commit.delete)
+        after |= apply_thread_changes(before, commit.save, commit.delete)
     return msgspec.structs.replace(before, **after)
 
 
 _TYPES: dict[str, Any] = {
     WIRE_NAMES[kind]: kind
     for kind in (
-        *get_args(Noun),
-        PrivateChannelCreate,
-        PrivateChannelUpdate,
-        PrivateChannelDelete,
+        *get_args(Entity),
+        DmChannelCreate,
+        DmChannelUpdate,
+        DmChannelDelete,
         FriendPresence,
         ProfileActionExecuted,
         EphemeralCreate,
@@ -402,11 +404,13 @@ _encode = msgspec.msgpack.Encoder().encode
 _decode = msgspec.msgpack.Decoder().decode
 
 
-def pack(commit: Commit) -> bytes:
+def encode_commit(commit: Commit) -> bytes:
     """Return a commit as bytes, for a bus that crosses processes."""
     save, delete = commit.save, commit.delete
-    parts = [(get_wire_name(type(x)), _encode(x)) for x in (*save, *delete, *commit.tell)]
-    return _encode((commit.home, commit.epoch, commit.n, len(save), len(delete), parts))
+    parts = [(get_wire_name(type(x)), _encode(x)) for x in (*save, *delete, *commit.events)]
+    return _encode(
+        (commit.aggregate_id, commit.epoch, commit.version, len(save), len(delete), parts)
+    )
 
 
 @cache
@@ -414,21 +418,21 @@ def _decoder(name: str) -> Callable[[bytes], Any]:
     return msgspec.msgpack.Decoder(_TYPES[name]).decode
 
 
-def unpack(data: bytes) -> Commit:
-    """Return the commit that `pack` turned into `data`."""
-    home, epoch, n, saved, deleted, parts = _decode(data)
-    told = saved + deleted
+def decode_commit(data: bytes) -> Commit:
+    """Return the commit that `encode_commit` turned into `data`."""
+    aggregate_id, epoch, version, saved, deleted, parts = _decode(data)
+    events_start = saved + deleted
     return Commit(
-        home,
+        aggregate_id,
         epoch,
-        n,
-        _decoded(parts[:saved]) if saved else [],
-        _decoded(parts[saved:told]) if deleted else [],
-        _decoded(parts[told:]),
+        version,
+        _decode_parts(parts[:saved]) if saved else [],
+        _decode_parts(parts[saved:events_start]) if deleted else [],
+        _decode_parts(parts[events_start:]),
         unknown_types=[name for name, _ in parts if name not in _TYPES],
     )
 
 
-def _decoded(parts: list[tuple[str, bytes]]) -> list[Any]:
+def _decode_parts(parts: list[tuple[str, bytes]]) -> list[Any]:
     """Decode the parts whose types this version knows."""
     return [_decoder(name)(raw) for name, raw in parts if name in _TYPES]

@@ -1,4 +1,6 @@
-"""Fingerprints of snapshots: two processes compare a home without sending it (decision 0126)."""
+"""Fingerprints of snapshots: two processes compare an aggregate without sending it (decision
+0126).
+"""
 
 from collections.abc import Iterator, Mapping
 from functools import cache
@@ -8,15 +10,15 @@ from typing import get_args
 import msgspec
 from msgspec import Struct
 
-from hearth.core.models.guilds import Snapshot
+from hearth.core.guilds.models import Snapshot
 
-STORED = (
+STORED_TABLES = (
     *("channels", "roles", "members", "recipients", "integrations", "automod_rules"),
     *("emojis", "stickers", "sounds", "scheduled_events", "webhooks"),
 )
 """The tables of a snapshot that the owner had stored before it told anybody, without threads."""
 
-_METHOD = 1
+_ALGORITHM_VERSION = 1
 """Raise this number if `fingerprint` gives another result for the same fields."""
 
 _encode = msgspec.msgpack.Encoder().encode
@@ -24,11 +26,17 @@ _encode = msgspec.msgpack.Encoder().encode
 
 def stored_parts(snapshot: Snapshot) -> list[object]:
     """Return everything stored in a fixed order. Counters of threads are left out."""
-    threads = {i: (each.channel, _by_id(each.members)) for i, each in snapshot.threads.items()}
-    return [snapshot.guild, _by_id(threads), *(_by_id(getattr(snapshot, each)) for each in STORED)]
+    threads = {
+        i: (each.channel, _sorted_by_id(each.members)) for i, each in snapshot.threads.items()
+    }
+    return [
+        snapshot.guild,
+        _sorted_by_id(threads),
+        *(_sorted_by_id(getattr(snapshot, table)) for table in STORED_TABLES),
+    ]
 
 
-def _by_id(table: Mapping[int, object]) -> list[object]:
+def _sorted_by_id(table: Mapping[int, object]) -> list[object]:
     return [table[each] for each in sorted(table)]
 
 
@@ -38,18 +46,18 @@ def fingerprint(snapshot: Snapshot) -> bytes:
 
 
 @cache
-def form() -> bytes:
+def fingerprint_format() -> bytes:
     """Return a value that two versions share only if their fingerprints can be compared."""
     kinds = {each.name: each.type for each in msgspec.structs.fields(Snapshot)}
-    names = [[*_names(kinds[part])] for part in ("guild", "threads", *STORED)]
-    return sha256(_encode((_METHOD, names))).digest()[:8]
+    names = [[*_field_names(kinds[part])] for part in ("guild", "threads", *STORED_TABLES)]
+    return sha256(_encode((_ALGORITHM_VERSION, names))).digest()[:8]
 
 
-def _names(kind: object) -> Iterator[str]:
+def _field_names(kind: object) -> Iterator[str]:
     """Yield the names of all fields within a type."""
     for inner in get_args(kind):
-        yield from _names(inner)
+        yield from _field_names(inner)
     if isinstance(kind, type) and issubclass(kind, Struct):
         for each in msgspec.structs.fields(kind):
             yield each.encode_name
-            yield from _names(each.type)
+            yield from _field_names(each.type)

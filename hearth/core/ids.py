@@ -8,7 +8,7 @@ MAX_ID = (1 << 63) - 1
 
 _NODE_SHIFT = 12
 _TIME_SHIFT = 22
-_SEQUENCE = (1 << _NODE_SHIFT) - 1
+_SEQUENCE_MASK = (1 << _NODE_SHIFT) - 1
 
 
 def first_id(wall_ms: int) -> int:
@@ -21,7 +21,7 @@ def created_ms(snowflake: int) -> int:
     return (snowflake >> _TIME_SHIFT) + EPOCH_MS
 
 
-class IdMaker:
+class SnowflakeGenerator:
     """Creates ascending IDs from 42 bits of time, 10 of `node` and 12 of a sequence.
 
     The first ID is greater than `last`, the greatest stored ID. If the clock stops or steps back,
@@ -42,17 +42,17 @@ class IdMaker:
         """The greatest ID so far."""
         return self._last
 
-    def make(self, wall_ms: int) -> int:
+    def generate(self, wall_ms: int) -> int:
         """Return the next ID at `wall_ms`, in epoch milliseconds."""
         last = self._last
         now = max(wall_ms - EPOCH_MS, 0)
-        then = last >> _TIME_SHIFT
-        if now > then:
-            made = (now << _TIME_SHIFT) | self._node
+        last_ms = last >> _TIME_SHIFT
+        if now > last_ms:
+            snowflake = (now << _TIME_SHIFT) | self._node
         else:
-            sequence = (last & _SEQUENCE) + 1
-            if sequence > _SEQUENCE or (last & (1023 << _NODE_SHIFT)) != self._node:
-                then, sequence = then + 1, 0
-            made = (then << _TIME_SHIFT) | self._node | sequence
-        self._last = made
-        return made
+            sequence = (last & _SEQUENCE_MASK) + 1
+            if sequence > _SEQUENCE_MASK or (last & (1023 << _NODE_SHIFT)) != self._node:
+                last_ms, sequence = last_ms + 1, 0
+            snowflake = (last_ms << _TIME_SHIFT) | self._node | sequence
+        self._last = snowflake
+        return snowflake

@@ -4,7 +4,7 @@ A limit on bytes is not enough: `{},` is three bytes, and twenty times that once
 bodies are needed only for a few long base64 strings, which are cheap.
 """
 
-from hearth.core.errors import INVALID_JSON, Refused, invalid_form
+from hearth.core.errors import INVALID_JSON, ApiError, invalid_form
 
 MAX_VALUES = 200_000
 """Maximum values in a request. A hundred commands with 25 options in every language fit."""
@@ -53,7 +53,7 @@ def check_json_size(raw: bytes) -> None:
             raise too_large(f"more than {MAX_ITEMS:,} values in one object or array")
         if containers > MAX_CONTAINERS:
             if containers > 1000 * (commas + 1):  # Nested deeper than the decoder can read.
-                raise Refused(INVALID_JSON)
+                raise ApiError(INVALID_JSON)
             raise too_large(f"more than {MAX_CONTAINERS:,} objects and arrays")
         # A value and its key have at most four quotes. Only invalid JSON has more.
         if max(commas, quotes // 4) > MAX_VALUES:
@@ -63,7 +63,7 @@ def check_json_size(raw: bytes) -> None:
         string_bytes, is_plain = len(start_of_string), _is_plain(start_of_string)
 
 
-def too_large(what: str) -> Refused:
+def too_large(what: str) -> ApiError:
     """Return the error for a request that has `what`."""
     return invalid_form(((), "BASE_TYPE_MAX_LENGTH", f"The request has {what}. Send less."))
 

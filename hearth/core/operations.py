@@ -8,11 +8,11 @@ from typing import Any, get_args, get_origin, get_type_hints
 
 from msgspec import Struct
 
-from hearth.core.limits import Limit, Rate
+from hearth.core.rate_limits import Rate, RateLimitStatus
 
-Verb = Callable[..., Awaitable[Any]]
+Handler = Callable[..., Awaitable[Any]]
 
-BODY_BYTES = 1 << 20
+MAX_BODY_BYTES = 1 << 20
 """Default maximum size of a request body without its files, in bytes."""
 
 
@@ -20,7 +20,7 @@ ANY_SCOPE = "*"
 """As `oauth` of an operation: every valid Bearer token is enough."""
 
 
-class Bearer(Struct, frozen=True, gc=False):
+class BearerGrant(Struct, frozen=True, gc=False):
     """An OAuth2 access token, with which an application acts for a person."""
 
     application_id: int
@@ -42,7 +42,7 @@ class Principal(Struct, frozen=True, gc=False, kw_only=True):
     token: bytes = b""
     mfa: bool = False
     content: bool = False
-    bearer: Bearer | None = None
+    bearer: BearerGrant | None = None
 
 
 OPERATOR = Principal(kind="operator")
@@ -54,11 +54,11 @@ class Created(Struct, gc=False):
     """Marks the result of an operation with `creates` as a new object."""
 
 
-class Reply(Struct, gc=False):
+class OperationResult(Struct, gc=False):
     """The result of a call, and the state of the caller's rate limit, if there is one."""
 
     value: Any
-    limit: Limit | None = None
+    limit: RateLimitStatus | None = None
     created: bool = False
 
 
@@ -68,7 +68,7 @@ class RawBody(Struct):
     data: bytes = b""
 
 
-class File(Struct, gc=False, kw_only=True):
+class FileDownload(Struct, gc=False, kw_only=True):
     """A reply that is a file: `path` on this machine, and the `name` for the download."""
 
     path: str
@@ -79,8 +79,8 @@ class File(Struct, gc=False, kw_only=True):
     """The name as written, for browsers. `name` has only ASCII letters, digits and `._-`."""
 
 
-class Png(Struct, gc=False):
-    """A reply that is a small picture, which other sites may show."""
+class PngImage(Struct, gc=False):
+    """A reply that is a small image, which other sites may show."""
 
     data: bytes
 
@@ -109,9 +109,9 @@ class Operation(Struct, frozen=True, kw_only=True):
     returns: Any
     summary: str
     status: int
-    verb: Verb
+    handler: Handler
     body_is_list: bool = False
-    body_bytes: int = BODY_BYTES
+    body_bytes: int = MAX_BODY_BYTES
     files: int = 0
     creates: bool = False
     oauth: str = ""
@@ -120,7 +120,7 @@ class Operation(Struct, frozen=True, kw_only=True):
     text_type: str = "text/plain"
 
     @property
-    def reply(self) -> Any:
+    def response_type(self) -> Any:
         """The type of a reply with content."""
         kinds = [kind for kind in get_args(self.returns) if kind is not NoneType]
         return kinds[0] if NoneType in get_args(self.returns) else self.returns
@@ -146,14 +146,14 @@ def operation(
     bucket: str | None = None,
     commits: bool = False,
     status: int | None = None,
-    body_bytes: int = BODY_BYTES,
+    body_bytes: int = MAX_BODY_BYTES,
     files: int = 0,
     creates: bool = False,
     oauth: str = "",
     quiet: bool = False,
     anywhere: bool = False,
     text_type: str = "text/plain",
-) -> Callable[[Verb], Verb]:
+) -> Callable[[Handler], Handler]:
     """Declare the function below as an operation.
 
     `name` is the wire name: the operation ID, the RPC method and the default rate limit bucket.
@@ -161,27 +161,27 @@ def operation(
     Discord's operation ID if Discord has the route.
 
     The type of the first parameter is the scope. `body` and `query` are the request's Structs, and
-    the other parameters come from the path. `needs` are permissions. With `commits`, the gate holds
-    the lock of the home. Operations with the same `bucket` share a rate limit. `files` is the
-    permission for files in the body; without it, files are refused. With `creates`, a result that
-    is `Created` has the status 201. `oauth` is the OAuth2 scope
-    that a Bearer token needs; without it, Bearer tokens are refused. With `quiet`, replies have the
-    headers of the rate limit only once it is reached: libraries expect no limit there.
-    `text_type` is the content type of a reply that is a str.
+    the other parameters come from the path. `needs` are permissions. With `commits`, the dispatcher
+    holds the lock of the aggregate. Operations with the same `bucket` share a rate limit. `files`
+    is the permission for files in the body; without it, files are refused. With `creates`, a result
+    that is `Created` has the status 201. `oauth` is the OAuth2 scope that a Bearer token needs;
+    without it, Bearer tokens are refused. With `quiet`, replies have the headers of the rate limit
+    only once it is reached: libraries expect no limit there. `text_type` is the content type of a
+    reply that is a str.
 
-    With `anywhere`, any worker may run the operation on its copy of the home. Such an operation
-    changes nothing. It reads only the snapshot, users, SQL, and the methods of the log that
-    `net/cluster/remote_log.py` has.
+    With `anywhere`, any worker may run the operation on its copy of the aggregate. Such an
+    operation changes nothing. It reads only the snapshot, users, SQL, and the methods of the log
+    that `net/cluster/remote_log.py` has.
     """
     if not path and not name:
         raise ValueError("an operation without a path needs a name")
 
-    def declare(verb: Verb) -> Verb:
-        operation_id = name or verb.__name__
+    def declare(handler: Handler) -> Handler:
+        operation_id = name or handler.__name__
         if operation_id in OPERATIONS:
             raise ValueError(f"operation {operation_id} is declared twice")
-        hints = get_type_hints(verb)
-        scope, *parameters = inspect.signature(verb).parameters
+        hints = get_type_hints(handler)
+        scope, *parameters = inspect.signature(handler).parameters
         returns = hints["return"]
         OPERATIONS[operation_id] = Operation(
             name=operation_id,
@@ -194,13 +194,13 @@ def operation(
             bucket=hashlib.sha256((bucket or operation_id).encode()).hexdigest()[:16],
             commits=commits,
             parameters={p: hints[p] for p in parameters if p not in ("body", "query")},
-            body=get_type_hints(verb, include_extras=True).get("body"),
+            body=get_type_hints(handler, include_extras=True).get("body"),
             body_is_list=get_origin(hints.get("body")) is list,
             query=hints.get("query"),
             returns=returns,
-            summary=(verb.__doc__ or "").partition("\n")[0],
+            summary=(handler.__doc__ or "").partition("\n")[0],
             status=status or (204 if returns is NoneType else 200),
-            verb=verb,
+            handler=handler,
             body_bytes=body_bytes,
             files=files,
             creates=creates,
@@ -209,6 +209,6 @@ def operation(
             anywhere=anywhere,
             text_type=text_type,
         )
-        return verb
+        return handler
 
     return declare

@@ -12,10 +12,10 @@ from typing import Final
 from msgspec import Struct
 from msgspec.structs import replace
 
-from hearth.core.models.channels import Channel, ChannelType, Overwrite, OverwriteType
-from hearth.core.models.guilds import Snapshot
-from hearth.core.models.members import Hold, Member
-from hearth.core.models.roles import Role
+from hearth.core.guilds.channels import Channel, ChannelType, Overwrite, OverwriteType
+from hearth.core.guilds.members import Hold, Member
+from hearth.core.guilds.models import Snapshot
+from hearth.core.guilds.roles import Role
 
 
 class P:
@@ -75,13 +75,15 @@ class P:
     BYPASS_SLOWMODE: Final = 1 << 52
 
 
-BITS: Final[Mapping[str, int]] = {name: bit for name, bit in vars(P).items() if name.isupper()}
+PERMISSION_BITS: Final[Mapping[str, int]] = {
+    name: bit for name, bit in vars(P).items() if name.isupper()
+}
 """Every permission by name, from the lowest bit."""
 
-ALL: Final = sum(BITS.values())
+ALL_PERMISSIONS: Final = sum(PERMISSION_BITS.values())
 """All documented permissions. Owners and administrators have them."""
 
-GUARDED: Final = (
+MFA_PERMISSIONS: Final = (
     P.KICK_MEMBERS
     | P.BAN_MEMBERS
     | P.ADMINISTRATOR
@@ -111,10 +113,10 @@ GUILD_ONLY: Final = (
 )
 """Permissions that no overwrite can allow or deny."""
 
-CHANNEL: Final = ALL & ~GUILD_ONLY
+CHANNEL_PERMISSIONS: Final = ALL_PERMISSIONS & ~GUILD_ONLY
 """Permissions that an overwrite can allow or deny."""
 
-VOICE: Final = (
+VOICE_PERMISSIONS: Final = (
     P.PRIORITY_SPEAKER
     | P.STREAM
     | P.CONNECT
@@ -131,7 +133,7 @@ VOICE: Final = (
 )
 """Permissions for actions in voice and stage channels."""
 
-MESSAGES: Final = (
+MESSAGE_PERMISSIONS: Final = (
     P.ADD_REACTIONS
     | P.SEND_MESSAGES
     | P.SEND_TTS_MESSAGES
@@ -149,7 +151,8 @@ MESSAGES: Final = (
 )
 """Permissions that have no effect without access to a channel's messages."""
 
-# Module constants, because `resolve` is a hot path and globals are faster than attributes.
+# Module constants, because `resolve_permissions` is a hot path and globals are faster than
+# attributes.
 _ADMINISTRATOR: Final = P.ADMINISTRATOR
 _VIEW: Final = P.VIEW_CHANNEL
 _SEND: Final = P.SEND_MESSAGES
@@ -158,7 +161,7 @@ _CONNECT: Final = P.CONNECT
 _MANAGE_THREADS: Final = P.MANAGE_THREADS
 _NEEDS_SEND: Final = P.MENTION_EVERYONE | P.SEND_TTS_MESSAGES | P.ATTACH_FILES | P.EMBED_LINKS
 # The reference names MANAGE_CHANNELS as an example. discord.py adds MANAGE_ROLES.
-_NEEDS_CONNECT: Final = VOICE | P.MANAGE_CHANNELS | P.MANAGE_ROLES
+_NEEDS_CONNECT: Final = VOICE_PERMISSIONS | P.MANAGE_CHANNELS | P.MANAGE_ROLES
 _TIMED_OUT: Final = P.VIEW_CHANNEL | P.READ_MESSAGE_HISTORY
 _MEMBER: Final = int(OverwriteType.MEMBER)
 _GROUP: Final = int(ChannelType.GROUP_DM)
@@ -169,7 +172,7 @@ _AFTER_TIMEOUTS: Final = 1 << 63
 """A time in milliseconds at which every timeout is over."""
 
 
-EVERYONE: Final = (
+DEFAULT_PERMISSIONS: Final = (
     P.CREATE_INSTANT_INVITE
     | P.ADD_REACTIONS
     | P.STREAM
@@ -199,7 +202,7 @@ EVERYONE: Final = (
 """Permissions of @everyone in a new guild."""
 
 
-PRIVATE: Final = (
+DM_PERMISSIONS: Final = (
     P.ADD_REACTIONS
     | P.STREAM
     | P.VIEW_CHANNEL
@@ -223,35 +226,35 @@ PRIVATE: Final = (
 )
 """Permissions of both people in a DM."""
 
-GROUP: Final = PRIVATE | P.MENTION_EVERYONE
+GROUP_DM_PERMISSIONS: Final = DM_PERMISSIONS | P.MENTION_EVERYONE
 """Permissions of all people in a group DM."""
 
-GROUP_OWNER: Final = GROUP | P.KICK_MEMBERS
+GROUP_DM_OWNER_PERMISSIONS: Final = GROUP_DM_PERMISSIONS | P.KICK_MEMBERS
 """Permissions of the owner of a group DM, who can remove others."""
 
 
-def names(bits: int) -> list[str]:
+def permission_names(bits: int) -> list[str]:
     """The names of the permissions in `bits`, lowest bit first; bits without a name are left out.
 
     >>> names(P.SEND_MESSAGES | P.VIEW_CHANNEL)
     ['VIEW_CHANNEL', 'SEND_MESSAGES']
     """
-    return [name for name, bit in BITS.items() if bits & bit]
+    return [name for name, bit in PERMISSION_BITS.items() if bits & bit]
 
 
-def parse(name: str) -> int:
+def parse_permission(name: str) -> int:
     """Return the permission with this name.
 
     Upper and lower case are equal, and so are spaces, hyphens and underscores. Raises ValueError
     for an unknown name.
     """
-    bit = BITS.get(name.strip().upper().replace(" ", "_").replace("-", "_"))
+    bit = PERMISSION_BITS.get(name.strip().upper().replace(" ", "_").replace("-", "_"))
     if bit is None:
         raise ValueError(f"there is no permission {name!r}")
     return bit
 
 
-class Rule(IntEnum):
+class PermissionRule(IntEnum):
     """The parts of the algorithm, in the order in which they apply."""
 
     OWNER = 0
@@ -272,18 +275,18 @@ class Rule(IntEnum):
 
 
 # Globals are faster than members of an enum.
-_EVERYONE_RULE: Final = Rule.EVERYONE_OVERWRITE
-_ROLE_RULE: Final = Rule.ROLE_OVERWRITE
-_MEMBER_RULE: Final = Rule.MEMBER_OVERWRITE
+_EVERYONE_RULE: Final = PermissionRule.EVERYONE_OVERWRITE
+_ROLE_RULE: Final = PermissionRule.ROLE_OVERWRITE
+_MEMBER_RULE: Final = PermissionRule.MEMBER_OVERWRITE
 
 
-class Step(Struct, frozen=True, gc=False):
+class PermissionStep(Struct, frozen=True, gc=False):
     """The effect of one rule: the permissions that it allowed and denied.
 
     `id` is the role, member or channel of the rule. `because` are other permissions that caused it.
     """
 
-    rule: Rule
+    rule: PermissionRule
     id: int
     allow: int = 0
     deny: int = 0
@@ -300,12 +303,12 @@ def overwrites_of(
     return None if parent is None else parent.overwrites
 
 
-def resolve(
+def resolve_permissions(
     snapshot: Snapshot,
     member: Member,
     channel: Channel | None,
     wall_ms: int,
-    trace: list[Step] | None = None,
+    trace: list[PermissionStep] | None = None,
     capped: bool = True,
     muted: bool = True,
 ) -> int:
@@ -320,39 +323,45 @@ def resolve(
     guild = snapshot.guild
     user_id = member.user_id
     if guild is None:
-        return _private(snapshot, user_id, channel)
+        return _dm_permissions(snapshot, user_id, channel)
     guild_id = guild.id
     if user_id == guild.owner_id:
         if trace is not None:
-            trace.append(Step(Rule.OWNER, user_id, ALL))
-        return ALL
+            trace.append(PermissionStep(PermissionRule.OWNER, user_id, ALL_PERMISSIONS))
+        return ALL_PERMISSIONS
     if guild.bots_capped and capped and user_id in snapshot.integrations:
-        own = resolve(snapshot, member, channel, wall_ms, trace, capped=False)
+        own = resolve_permissions(snapshot, member, channel, wall_ms, trace, capped=False)
         sponsor_id = snapshot.integrations[user_id].user_id
         sponsor = snapshot.members.get(sponsor_id)
-        most = 0 if sponsor is None else resolve(snapshot, sponsor, channel, wall_ms)
+        sponsor_bits = (
+            0 if sponsor is None else resolve_permissions(snapshot, sponsor, channel, wall_ms)
+        )
         if trace is not None:
-            trace.append(Step(Rule.SPONSOR, sponsor_id, 0, own & ~most))
-        return own & most
+            trace.append(PermissionStep(PermissionRule.SPONSOR, sponsor_id, 0, own & ~sponsor_bits))
+        return own & sponsor_bits
 
     roles = snapshot.roles
-    held = member.roles
+    member_roles = member.roles
     everyone = roles.get(guild_id)
     bits = 0
     if everyone is not None:
         bits = everyone.permissions
         if trace is not None:
-            trace.append(Step(Rule.ROLE, guild_id, bits))
-    for role_id in held:
+            trace.append(PermissionStep(PermissionRule.ROLE, guild_id, bits))
+    for role_id in member_roles:
         role = roles.get(role_id)
         if role is not None:
             bits |= role.permissions
             if trace is not None:
-                trace.append(Step(Rule.ROLE, role_id, role.permissions))
+                trace.append(PermissionStep(PermissionRule.ROLE, role_id, role.permissions))
     if bits & _ADMINISTRATOR:
         if trace is not None:
-            trace.append(Step(Rule.ADMINISTRATOR, user_id, ALL, 0, _ADMINISTRATOR))
-        return ALL
+            trace.append(
+                PermissionStep(
+                    PermissionRule.ADMINISTRATOR, user_id, ALL_PERMISSIONS, 0, _ADMINISTRATOR
+                )
+            )
+        return ALL_PERMISSIONS
 
     if channel is not None:
         kind = channel.type
@@ -360,7 +369,7 @@ def resolve(
         overwrites = overwrites_of(snapshot.channels, channel) if is_thread else channel.overwrites
         if overwrites is None:
             if trace is not None:
-                trace.append(Step(Rule.ORPHAN, channel.id, 0, ALL))
+                trace.append(PermissionStep(PermissionRule.ORPHAN, channel.id, 0, ALL_PERMISSIONS))
             return 0
         if overwrites:
             everyone_allow = everyone_deny = allow = deny = own_allow = own_deny = 0
@@ -376,7 +385,7 @@ def resolve(
                     everyone_allow = overwrite.allow
                     everyone_deny = overwrite.deny
                     rule = _EVERYONE_RULE
-                elif target in held:
+                elif target in member_roles:
                     allow |= overwrite.allow
                     deny |= overwrite.deny
                     rule = _ROLE_RULE
@@ -384,58 +393,86 @@ def resolve(
                     continue
                 if trace is not None:
                     trace.append(
-                        Step(rule, target, overwrite.allow & CHANNEL, overwrite.deny & CHANNEL)
+                        PermissionStep(
+                            rule,
+                            target,
+                            overwrite.allow & CHANNEL_PERMISSIONS,
+                            overwrite.deny & CHANNEL_PERMISSIONS,
+                        )
                     )
             base = bits
             bits = (bits & ~everyone_deny | everyone_allow) & ~deny | allow
             bits = bits & ~own_deny | own_allow
             # Overwrites cannot change permissions of the guild, even if a stored one has such bits.
-            bits = bits & CHANNEL | base & GUILD_ONLY
+            bits = bits & CHANNEL_PERMISSIONS | base & GUILD_ONLY
 
         # Checked before the timeout, so that moderators who are timed out still see the thread.
         private = kind == _PRIVATE_THREAD and not bits & _MANAGE_THREADS
         if private and not snapshot.has_joined(user_id, channel.id):
             if trace is not None:
-                trace.append(Step(Rule.PRIVATE_THREAD, channel.id, 0, ALL, _MANAGE_THREADS))
+                trace.append(
+                    PermissionStep(
+                        PermissionRule.PRIVATE_THREAD,
+                        channel.id,
+                        0,
+                        ALL_PERMISSIONS,
+                        _MANAGE_THREADS,
+                    )
+                )
             return 0
         if not bits & _VIEW:
             if trace is not None:
-                trace.append(Step(Rule.HIDDEN, channel.id, 0, ALL & ~_VIEW, _VIEW))
+                trace.append(
+                    PermissionStep(
+                        PermissionRule.HIDDEN, channel.id, 0, ALL_PERMISSIONS & ~_VIEW, _VIEW
+                    )
+                )
             return 0
         if is_thread:
-            may = bits & _SEND_IN_THREADS
-            bits = bits | _SEND if may else bits & ~_SEND
+            can_send = bits & _SEND_IN_THREADS
+            bits = bits | _SEND if can_send else bits & ~_SEND
             if trace is not None:
-                given, taken = (_SEND, 0) if may else (0, _SEND)
-                trace.append(Step(Rule.THREAD, channel.id, given, taken, _SEND_IN_THREADS))
+                granted, denied = (_SEND, 0) if can_send else (0, _SEND)
+                trace.append(
+                    PermissionStep(
+                        PermissionRule.THREAD, channel.id, granted, denied, _SEND_IN_THREADS
+                    )
+                )
         if not bits & _SEND and muted:
             bits &= ~_NEEDS_SEND
             if trace is not None:
-                trace.append(Step(Rule.MUTE, channel.id, 0, _NEEDS_SEND, _SEND))
+                trace.append(PermissionStep(PermissionRule.MUTE, channel.id, 0, _NEEDS_SEND, _SEND))
         if kind in _VOICE_TYPES and not bits & _CONNECT:
             bits &= ~_NEEDS_CONNECT
             if trace is not None:
-                taken = _NEEDS_CONNECT & ~_CONNECT
-                trace.append(Step(Rule.DISCONNECTED, channel.id, 0, taken, _CONNECT))
+                denied = _NEEDS_CONNECT & ~_CONNECT
+                trace.append(
+                    PermissionStep(PermissionRule.DISCONNECTED, channel.id, 0, denied, _CONNECT)
+                )
 
     until_ms = member.communication_disabled_until_ms
     if until_ms is not None and until_ms > wall_ms:
         bits &= _TIMED_OUT
         if trace is not None:
-            trace.append(Step(Rule.TIMEOUT, user_id, 0, ALL & ~_TIMED_OUT))
+            trace.append(
+                PermissionStep(PermissionRule.TIMEOUT, user_id, 0, ALL_PERMISSIONS & ~_TIMED_OUT)
+            )
     if member.holds:
         # A new nickname is the way out of a hold by automod.
-        kept = _TIMED_OUT | (P.CHANGE_NICKNAME if member.holds == Hold.AUTOMOD else 0)
-        bits &= kept
+        retained = _TIMED_OUT | (P.CHANGE_NICKNAME if member.holds == Hold.AUTOMOD else 0)
+        bits &= retained
         if trace is not None:
-            trace.append(Step(Rule.HELD, user_id, 0, ALL & ~kept))
+            trace.append(
+                PermissionStep(PermissionRule.HELD, user_id, 0, ALL_PERMISSIONS & ~retained)
+            )
     return bits
 
 
 def is_read_only(snapshot: Snapshot, member: Member, wall_ms: int) -> bool:
     """Return whether a timeout or hold applies to a member. Administrators are exempt."""
     return (
-        member.only_reads(wall_ms) and not resolve(snapshot, member, None, wall_ms) & _ADMINISTRATOR
+        member.is_read_only(wall_ms)
+        and not resolve_permissions(snapshot, member, None, wall_ms) & _ADMINISTRATOR
     )
 
 
@@ -461,115 +498,119 @@ def has_message_access(snapshot: Snapshot, member: Member, channel: Channel, bit
         return bool(bits & _VIEW)
     if member.holds:
         member = replace(member, holds=0)
-    return bool(resolve(snapshot, member, channel, _AFTER_TIMEOUTS) & _CONNECT)
+    return bool(resolve_permissions(snapshot, member, channel, _AFTER_TIMEOUTS) & _CONNECT)
 
 
-def allows(
+def has_permission(
     snapshot: Snapshot, member: Member, channel: Channel | None, permission: int, wall_ms: int
 ) -> bool:
     """Return whether `member` can use `permission` in `channel`, including access to messages."""
-    bits = resolve(snapshot, member, channel, wall_ms)
+    bits = resolve_permissions(snapshot, member, channel, wall_ms)
     if bits & permission != permission:
         return False
-    if channel is None or not permission & MESSAGES:
+    if channel is None or not permission & MESSAGE_PERMISSIONS:
         return True
     return has_message_access(snapshot, member, channel, bits)
 
 
-def _private(snapshot: Snapshot, user_id: int, channel: Channel | None) -> int:
+def _dm_permissions(snapshot: Snapshot, user_id: int, channel: Channel | None) -> int:
     """Return the permissions of a recipient of a private channel; others have none."""
     if user_id not in snapshot.recipients:
         return 0
     if channel is None or channel.type != _GROUP:
-        return PRIVATE
-    return GROUP_OWNER if channel.owner_id == user_id else GROUP
+        return DM_PERMISSIONS
+    return GROUP_DM_OWNER_PERMISSIONS if channel.owner_id == user_id else GROUP_DM_PERMISSIONS
 
 
-def explain(
+def explain_access(
     snapshot: Snapshot, member: Member, channel: Channel | None, permission: int, wall_ms: int
 ) -> list[str]:
     """Return why `member` has or lacks `permission` in `channel`: a sentence for each step.
 
     The last sentence is the result. Steps without effect on this permission are left out.
     """
-    trace: list[Step] = []
-    bits = resolve(snapshot, member, channel, wall_ms, trace)
+    trace: list[PermissionStep] = []
+    bits = resolve_permissions(snapshot, member, channel, wall_ms, trace)
     trace.sort(key=lambda step: step.rule)
     # Backwards, because the permissions that caused a step were decided before it.
-    asked = permission
-    chain: list[tuple[Step, int]] = []
+    relevant = permission
+    chain: list[tuple[PermissionStep, int]] = []
     for step in reversed(trace):
-        touched = (step.allow | step.deny) & asked
+        touched = (step.allow | step.deny) & relevant
         if touched:
             chain.append((step, touched))
-            asked |= step.because
+            relevant |= step.because
     user = snapshot.users.get(member.user_id)
     name = str(member.user_id) if user is None else user.username
-    place = "in the guild" if channel is None else f"in {_called(channel)}"
-    said = [_sentence(snapshot, name, step, touched) for step, touched in reversed(chain)]
+    location = "in the guild" if channel is None else f"in {_channel_label(channel)}"
+    lines = [_describe_step(snapshot, name, step, touched) for step, touched in reversed(chain)]
     if not any(step.allow & permission for step, _ in chain):
-        said.insert(0, f"no role of {name} allows {_listed(permission)}")
-    has = allows(snapshot, member, channel, permission, wall_ms)
-    if not has and bits & permission == permission:
-        said.append(f"CONNECT is missing, and required here for {_listed(permission & MESSAGES)}")
-    said.append(f"{name} {'has' if has else 'does not have'} {_listed(permission)} {place}")
-    return said
+        lines.insert(0, f"no role of {name} allows {_format_bits(permission)}")
+    is_allowed = has_permission(snapshot, member, channel, permission, wall_ms)
+    if not is_allowed and bits & permission == permission:
+        lines.append(
+            f"CONNECT is missing, and required here for {_format_bits(permission & MESSAGE_PERMISSIONS)}"
+        )
+    lines.append(
+        f"{name} {'has' if is_allowed else 'does not have'} {_format_bits(permission)} {location}"
+    )
+    return lines
 
 
-def _sentence(snapshot: Snapshot, name: str, step: Step, touched: int) -> str:
-    what = _listed(touched)
+def _describe_step(snapshot: Snapshot, name: str, step: PermissionStep, touched: int) -> str:
+    what = _format_bits(touched)
     match step.rule:
-        case Rule.OWNER:
+        case PermissionRule.OWNER:
             return f"{name} owns the guild and has all permissions"
-        case Rule.ROLE:
-            return f"role {_role(snapshot, step.id)} allows {what}"
-        case Rule.ADMINISTRATOR:
+        case PermissionRule.ROLE:
+            return f"role {_role_name(snapshot, step.id)} allows {what}"
+        case PermissionRule.ADMINISTRATOR:
             return f"ADMINISTRATOR gives {name} all permissions, and no channel can deny them"
-        case Rule.ORPHAN:
+        case PermissionRule.ORPHAN:
             return "the thread's channel is deleted, so nobody has permissions here"
-        case Rule.PRIVATE_THREAD:
+        case PermissionRule.PRIVATE_THREAD:
             return f"the thread is private, and {name} neither is a member nor has MANAGE_THREADS"
-        case Rule.HIDDEN:
+        case PermissionRule.HIDDEN:
             return f"{name} lacks VIEW_CHANNEL, so no other permission counts here"
-        case Rule.THREAD if step.allow:
+        case PermissionRule.THREAD if step.allow:
             return "in a thread SEND_MESSAGES_IN_THREADS replaces SEND_MESSAGES, and is allowed"
-        case Rule.THREAD:
+        case PermissionRule.THREAD:
             return "in a thread SEND_MESSAGES_IN_THREADS replaces SEND_MESSAGES, and is missing"
-        case Rule.MUTE:
+        case PermissionRule.MUTE:
             return f"SEND_MESSAGES is missing, and required for {what}"
-        case Rule.DISCONNECTED:
+        case PermissionRule.DISCONNECTED:
             return f"CONNECT is missing, and required here for {what}"
-        case Rule.TIMEOUT:
-            return f"{name} is timed out and keeps only {_listed(_TIMED_OUT)}"
-        case Rule.HELD:
+        case PermissionRule.TIMEOUT:
+            return f"{name} is timed out and keeps only {_format_bits(_TIMED_OUT)}"
+        case PermissionRule.HELD:
             return f"{name} is held back by the rules, the raid queue or automod, and can only read"
-        case Rule.SPONSOR:
+        case PermissionRule.SPONSOR:
             return f"the person who added {name} lacks {what}, and this guild caps its bots"
-        case Rule.MEMBER_OVERWRITE:
-            who = f"the overwrite for {name}"
+        case PermissionRule.MEMBER_OVERWRITE:
+            subject = f"the overwrite for {name}"
         case _:
-            who = f"role {_role(snapshot, step.id)}"
+            subject = f"role {_role_name(snapshot, step.id)}"
     denied, allowed = step.deny & touched, step.allow & touched
-    parts = [f"denies {_listed(denied)}"] if denied else []
+    parts = [f"denies {_format_bits(denied)}"] if denied else []
     if allowed:
-        parts.append(f"allows {_listed(allowed)}")
-    return f"{who} {' and '.join(parts)} in this channel"
+        parts.append(f"allows {_format_bits(allowed)}")
+    return f"{subject} {' and '.join(parts)} in this channel"
 
 
-def _listed(bits: int) -> str:
-    return ", ".join(names(bits))
+def _format_bits(bits: int) -> str:
+    return ", ".join(permission_names(bits))
 
 
-def _role(snapshot: Snapshot, role_id: int) -> str:
+def _role_name(snapshot: Snapshot, role_id: int) -> str:
     role = snapshot.roles.get(role_id)
     return str(role_id) if role is None else role.name
 
 
-def _called(channel: Channel) -> str:
+def _channel_label(channel: Channel) -> str:
     return f"the category {channel.name}" if channel.type == 4 else f"#{channel.name}"
 
 
-def rank(role: Role) -> tuple[int, int]:
+def role_rank(role: Role) -> tuple[int, int]:
     """Return the rank of a role. Higher ranks compare as greater.
 
     At the same position, the older role is higher. @everyone is below all others. (Reference,
@@ -578,10 +619,10 @@ def rank(role: Role) -> tuple[int, int]:
     return (-1, 0) if role.id == role.guild_id else (role.position, -role.id)
 
 
-def top_role(snapshot: Snapshot, member: Member) -> tuple[int, int]:
+def top_role_rank(snapshot: Snapshot, member: Member) -> tuple[int, int]:
     """Return the rank of the highest role of a member."""
-    held = (snapshot.roles.get(role_id) for role_id in member.roles)
-    return max((rank(role) for role in held if role is not None), default=(-1, 0))
+    member_roles = (snapshot.roles.get(role_id) for role_id in member.roles)
+    return max((role_rank(role) for role in member_roles if role is not None), default=(-1, 0))
 
 
 def outranks(snapshot: Snapshot, actor: Member, target: Member | Role) -> bool:
@@ -590,15 +631,15 @@ def outranks(snapshot: Snapshot, actor: Member, target: Member | Role) -> bool:
     The owner ranks above all. Nobody ranks above the owner or above themselves. A capped bot ranks
     no higher than its sponsor.
     """
-    owner_id = snapshot.the_guild.owner_id
-    if snapshot.the_guild.bots_capped and actor.user_id in snapshot.integrations:
+    owner_id = snapshot.required_guild.owner_id
+    if snapshot.required_guild.bots_capped and actor.user_id in snapshot.integrations:
         sponsor = snapshot.members.get(snapshot.integrations[actor.user_id].user_id)
         if sponsor is None or not outranks(snapshot, sponsor, target):
             return False
     if isinstance(target, Member):
         if target.user_id == owner_id:
             return False
-        below = top_role(snapshot, target)
+        target_rank = top_role_rank(snapshot, target)
     else:
-        below = rank(target)
-    return actor.user_id == owner_id or top_role(snapshot, actor) > below
+        target_rank = role_rank(target)
+    return actor.user_id == owner_id or top_role_rank(snapshot, actor) > target_rank

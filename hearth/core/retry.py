@@ -1,6 +1,6 @@
 """Classifies the failures of outside services, and decides how long to wait before a retry.
 
-Each client has one table from its provider's documented replies to a `Failure`.
+Each client has one table from its provider's documented replies to a `FailureKind`.
 """
 
 import math
@@ -12,7 +12,7 @@ MAX_RETRY_AFTER_S = 86_400.0
 """The longest wait that a service can ask for."""
 
 
-class Failure(StrEnum):
+class FailureKind(StrEnum):
     """The meaning of a failed request for the caller."""
 
     TEMPORARY = "temporary"
@@ -23,13 +23,13 @@ class Failure(StrEnum):
     """Nothing succeeds until the operator acts. Keep the work and raise an alert."""
 
 
-def classify_status(status: int) -> Failure:
+def classify_status(status: int) -> FailureKind:
     """Return the meaning of an HTTP error status that the provider's table does not list."""
     if status < 400 or status in (401, 402, 403, 405, 407, 426, 501, 505, 507, 511):
-        return Failure.OPERATOR
+        return FailureKind.OPERATOR
     if status >= 500 or status in (408, 421, 425, 429):
-        return Failure.TEMPORARY
-    return Failure.ITEM
+        return FailureKind.TEMPORARY
+    return FailureKind.ITEM
 
 
 def parse_retry_after(header: str | None, wall: float) -> float:

@@ -2,18 +2,18 @@
 
 Sets of channels are ints: bit i stands for channel i of the views. The result equals VIEW_CHANNEL
 of `permissions.resolve`, but is much faster for many channels. Threads have no bits: see
-`thread_access.py`.
+`core/threads/access.py`.
 """
 
 from msgspec import Struct
 
-from hearth.core.models.channels import Channel, ChannelType, OverwriteType
-from hearth.core.models.guilds import Guild, Snapshot
-from hearth.core.models.members import Member
+from hearth.core.guilds.channels import Channel, ChannelType, OverwriteType
+from hearth.core.guilds.members import Member
+from hearth.core.guilds.models import Guild, Snapshot
 from hearth.core.permissions import P
 
 
-class Table(Struct, frozen=True):
+class PermissionTable(Struct, frozen=True):
     """One permission in the channels where it matters.
 
     Each entry has three sets of channels: those where the role itself allows the permission (all or
@@ -25,25 +25,25 @@ class Table(Struct, frozen=True):
     members: dict[int, tuple[int, int, int]]
 
 
-class Views(Struct, frozen=True):
+class VisibilityIndex(Struct, frozen=True):
     """Tables computed in advance from the channels and roles of a guild. They never change.
 
     `channel_ids` are ascending, so a new channel keeps the bits of older ones. `voice` are the
-    voice and stage channels, whose messages need CONNECT as well. `alone` are users whose view
-    depends on more than their roles. `sponsors` has for each capped bot the member who added it, if
-    there is one.
+    voice and stage channels, whose messages need CONNECT as well. `special_users` are users whose
+    view depends on more than their roles. `sponsors` has for each capped bot the member who added
+    it, if there is one.
     """
 
     channel_ids: tuple[int, ...]
     indices: dict[int, int]
-    everything: int
+    all_channels: int
     guild_id: int
     owner_id: int
     administrators: frozenset[int]
-    view: Table
-    connect: Table
+    view: PermissionTable
+    connect: PermissionTable
     voice: int
-    alone: frozenset[int]
+    special_users: frozenset[int]
     sponsors: dict[int, Member | None] = {}
 
     def bit(self, channel_id: int) -> int:
@@ -51,18 +51,18 @@ class Views(Struct, frozen=True):
         index = self.indices.get(channel_id)
         return 0 if index is None else 1 << index
 
-    def ids(self, sight: int) -> list[int]:
+    def ids(self, visible: int) -> list[int]:
         """Return the IDs of a set of channels, ascending."""
         channel_ids = self.channel_ids
         found: list[int] = []
-        while sight:
-            low = sight & -sight
+        while visible:
+            low = visible & -visible
             found.append(channel_ids[low.bit_length() - 1])
-            sight ^= low
+            visible ^= low
         return found
 
 
-def tables(snapshot: Snapshot) -> Views:
+def build_visibility(snapshot: Snapshot) -> VisibilityIndex:
     """Compute the views of a snapshot, after each change of its guild, channels or roles.
 
     For 200 channels with five overwrites each this takes less than a millisecond, so everything is
@@ -71,37 +71,39 @@ def tables(snapshot: Snapshot) -> Views:
     channels = snapshot.channels
     channel_ids = tuple(sorted(channels))
     voice = 0
-    alone: set[int] = set()
+    special_users: set[int] = set()
     for i, channel_id in enumerate(channel_ids):
         channel = channels[channel_id]
         if channel.type in (ChannelType.GUILD_VOICE, ChannelType.GUILD_STAGE_VOICE):
             voice |= 1 << i
         for overwrite in channel.overwrites:
             if overwrite.type == OverwriteType.MEMBER:
-                alone.add(overwrite.id)
+                special_users.add(overwrite.id)
     sponsors = {bot: snapshot.members.get(user) for bot, user in snapshot.sponsors().items()}
-    return Views(
+    return VisibilityIndex(
         channel_ids=channel_ids,
         indices={channel_id: i for i, channel_id in enumerate(channel_ids)},
-        everything=(1 << len(channel_ids)) - 1,
-        guild_id=snapshot.the_guild.id,
-        owner_id=snapshot.the_guild.owner_id,
+        all_channels=(1 << len(channel_ids)) - 1,
+        guild_id=snapshot.required_guild.id,
+        owner_id=snapshot.required_guild.owner_id,
         administrators=frozenset(
             role.id for role in snapshot.roles.values() if role.permissions & P.ADMINISTRATOR
         ),
-        view=_table(snapshot, channel_ids, P.VIEW_CHANNEL, -1),
-        connect=_table(snapshot, channel_ids, P.CONNECT, voice),
+        view=_build_table(snapshot, channel_ids, P.VIEW_CHANNEL, -1),
+        connect=_build_table(snapshot, channel_ids, P.CONNECT, voice),
         voice=voice,
-        alone=frozenset(alone | sponsors.keys()),
+        special_users=frozenset(special_users | sponsors.keys()),
         sponsors=sponsors,
     )
 
 
-def _table(snapshot: Snapshot, channel_ids: tuple[int, ...], permission: int, wanted: int) -> Table:
-    """Build the table of one permission; it is right for the channels whose bits are `wanted`."""
+def _build_table(
+    snapshot: Snapshot, channel_ids: tuple[int, ...], permission: int, mask: int
+) -> PermissionTable:
+    """Build the table of one permission; it is right for the channels whose bits are `mask`."""
     channels = snapshot.channels
-    guild_id = snapshot.the_guild.id
-    everything = (1 << len(channel_ids)) - 1
+    guild_id = snapshot.required_guild.id
+    all_channels = (1 << len(channel_ids)) - 1
     everyone_allow = everyone_deny = 0
     role_allow: dict[int, int] = {}
     role_deny: dict[int, int] = {}
@@ -109,7 +111,7 @@ def _table(snapshot: Snapshot, channel_ids: tuple[int, ...], permission: int, wa
     member_deny: dict[int, int] = {}
     for i, channel_id in enumerate(channel_ids):
         bit = 1 << i
-        if not wanted & bit:
+        if not mask & bit:
             continue
         for overwrite in channels[channel_id].overwrites:
             target = overwrite.id
@@ -127,29 +129,31 @@ def _table(snapshot: Snapshot, channel_ids: tuple[int, ...], permission: int, wa
                 deny[target] = deny.get(target, 0) | bit
             if overwrite.allow & permission:
                 allow[target] = allow.get(target, 0) | bit
-    given = {role.id for role in snapshot.roles.values() if role.permissions & permission}
-    return Table(
+    granting_roles = {role.id for role in snapshot.roles.values() if role.permissions & permission}
+    return PermissionTable(
         everyone=(
-            everything if guild_id in given else 0,
-            everything ^ everyone_deny,
+            all_channels if guild_id in granting_roles else 0,
+            all_channels ^ everyone_deny,
             everyone_allow,
         ),
         roles={
             role_id: (
-                everything if role_id in given else 0,
-                everything ^ role_deny.get(role_id, 0),
+                all_channels if role_id in granting_roles else 0,
+                all_channels ^ role_deny.get(role_id, 0),
                 role_allow.get(role_id, 0),
             )
-            for role_id in (given | role_allow.keys() | role_deny.keys()) - {guild_id}
+            for role_id in (granting_roles | role_allow.keys() | role_deny.keys()) - {guild_id}
         },
         members={
-            user_id: (0, everything ^ member_deny.get(user_id, 0), member_allow.get(user_id, 0))
+            user_id: (0, all_channels ^ member_deny.get(user_id, 0), member_allow.get(user_id, 0))
             for user_id in member_allow.keys() | member_deny.keys()
         },
     )
 
 
-def _where(table: Table, roles: frozenset[int] | tuple[int, ...], user_id: int) -> int:
+def _granted_channels(
+    table: PermissionTable, roles: frozenset[int] | tuple[int, ...], user_id: int
+) -> int:
     base, everyone_keep, everyone_allow = table.everyone
     keep = -1
     allow = 0
@@ -160,55 +164,65 @@ def _where(table: Table, roles: frozenset[int] | tuple[int, ...], user_id: int) 
             base |= row[0]
             keep &= row[1]
             allow |= row[2]
-    where = (base & everyone_keep | everyone_allow) & keep | allow
+    granted = (base & everyone_keep | everyone_allow) & keep | allow
     row = table.members.get(user_id)
-    return where if row is None else where & row[1] | row[2]
+    return granted if row is None else granted & row[1] | row[2]
 
 
-def sight(views: Views, roles: frozenset[int] | tuple[int, ...], user_id: int) -> int:
+def visible_channels(
+    visibility: VisibilityIndex, roles: frozenset[int] | tuple[int, ...], user_id: int
+) -> int:
     """Return the channels that a user with these roles sees.
 
     The answer equals VIEW_CHANNEL of `resolve` in every channel. Timeouts hide no channels.
     """
-    seen = _own_sight(views, roles, user_id)
-    if user_id not in views.sponsors:
-        return seen
-    sponsor = views.sponsors[user_id]
-    return 0 if sponsor is None else seen & _own_sight(views, sponsor.roles, sponsor.user_id)
+    visible = _uncapped_channels(visibility, roles, user_id)
+    if user_id not in visibility.sponsors:
+        return visible
+    sponsor = visibility.sponsors[user_id]
+    return (
+        0
+        if sponsor is None
+        else visible & _uncapped_channels(visibility, sponsor.roles, sponsor.user_id)
+    )
 
 
-def _own_sight(views: Views, roles: frozenset[int] | tuple[int, ...], user_id: int) -> int:
-    if _has_everything(views, roles, user_id):
-        return views.everything
-    return _where(views.view, roles, user_id)
+def _uncapped_channels(
+    visibility: VisibilityIndex, roles: frozenset[int] | tuple[int, ...], user_id: int
+) -> int:
+    if _is_administrator(visibility, roles, user_id):
+        return visibility.all_channels
+    return _granted_channels(visibility.view, roles, user_id)
 
 
 def message_access(
-    views: Views, roles: frozenset[int] | tuple[int, ...], user_id: int, seen: int
+    visibility: VisibilityIndex, roles: frozenset[int] | tuple[int, ...], user_id: int, visible: int
 ) -> int:
-    """Return those of the channels `seen` by a user whose messages the user has access to.
+    """Return those of the channels `visible` by a user whose messages the user has access to.
 
     Equal to `permissions.has_message_access` in every channel.
     """
-    if (sponsor := views.sponsors.get(user_id)) is not None:
-        seen = message_access(views, sponsor.roles, sponsor.user_id, seen)
-    voice = seen & views.voice
-    if not voice or _has_everything(views, roles, user_id):
-        return seen
-    return seen & ~(voice & ~_where(views.connect, roles, user_id))
+    if (sponsor := visibility.sponsors.get(user_id)) is not None:
+        visible = message_access(visibility, sponsor.roles, sponsor.user_id, visible)
+    voice = visible & visibility.voice
+    if not voice or _is_administrator(visibility, roles, user_id):
+        return visible
+    return visible & ~(voice & ~_granted_channels(visibility.connect, roles, user_id))
 
 
-def _has_everything(views: Views, roles: frozenset[int] | tuple[int, ...], user_id: int) -> bool:
+def _is_administrator(
+    visibility: VisibilityIndex, roles: frozenset[int] | tuple[int, ...], user_id: int
+) -> bool:
     """Return whether a user owns the guild or is an administrator."""
-    administrators = views.administrators
-    return user_id == views.owner_id or (
+    administrators = visibility.administrators
+    return user_id == visibility.owner_id or (
         bool(administrators)
-        and (views.guild_id in administrators or not administrators.isdisjoint(roles))
+        and (visibility.guild_id in administrators or not administrators.isdisjoint(roles))
     )
 
 
 def cohort_key(
-    views: Views, guild: Guild, member: Member
+    visibility: VisibilityIndex, guild: Guild, member: Member
 ) -> tuple[int, ...] | tuple[int, tuple[int, ...]]:
     """Return a key that is equal for members who see the same channels.
 
@@ -216,36 +230,36 @@ def cohort_key(
     bots have keys of their own.
     """
     user_id = member.user_id
-    if user_id == guild.owner_id or user_id in views.alone:
+    if user_id == guild.owner_id or user_id in visibility.special_users:
         # The roles are part of the key, because new roles can change what the user sees.
         return (user_id, member.roles)
     return member.roles
 
 
-def changes(
-    before: Views, seen_before: int, after: Views, seen_after: int
+def diff_visibility(
+    before: VisibilityIndex, visible_before: int, after: VisibilityIndex, visible_after: int
 ) -> tuple[list[int], list[int]]:
     """Return the IDs of the channels that a user gained and lost, ascending.
 
     New channels count as gained, and deleted ones as lost.
     """
     if before.channel_ids == after.channel_ids:
-        moved = seen_before ^ seen_after
-        return after.ids(moved & seen_after), before.ids(moved & seen_before)
-    had = before.ids(seen_before)
-    has = after.ids(seen_after)
-    kept = set(had).intersection(has)
-    return [i for i in has if i not in kept], [i for i in had if i not in kept]
+        changed = visible_before ^ visible_after
+        return after.ids(changed & visible_after), before.ids(changed & visible_before)
+    old_ids = before.ids(visible_before)
+    new_ids = after.ids(visible_after)
+    common = set(old_ids).intersection(new_ids)
+    return [i for i in new_ids if i not in common], [i for i in old_ids if i not in common]
 
 
-def gained_order(channels: list[Channel]) -> list[Channel]:
+def sort_gained(channels: list[Channel]) -> list[Channel]:
     """Return channels in the order in which sessions gain them: categories first.
 
-    No channel is shown without its category, so sessions lose them by `lost_order`.
+    No channel is shown without its category, so sessions lose them by `sort_lost`.
     """
     return sorted(channels, key=lambda channel: channel.type != ChannelType.GUILD_CATEGORY)
 
 
-def lost_order(channels: list[Channel]) -> list[Channel]:
+def sort_lost(channels: list[Channel]) -> list[Channel]:
     """Return channels in the order in which sessions lose them: categories last."""
     return sorted(channels, key=lambda channel: channel.type == ChannelType.GUILD_CATEGORY)

@@ -1,1 +1,1 @@
-"""The doors: HTTP, the Gateway, voice and the admin socket."""
+"""Network protocols: REST, the gateway, voice signaling, and RPC between processes."""

@@ -11,10 +11,10 @@ FORWARDED_HOST = "X-Forwarded-Host"
 
 _HOST = re.compile(r"^([A-Za-z0-9._-]{1,253}|\[[0-9A-Fa-f:.]{2,45}\])(:\d{1,5})?$")
 _SCHEMES = {"http": "http", "https": "https", "ws": "http", "wss": "https"}
-_MOST_KNOWN = 10_000
+_MAX_CACHED = 10_000
 
 
-class Proxies:
+class TrustedProxies:
     """The trusted proxies: addresses, networks, and `unix` for all clients of Unix sockets.
 
     Addresses are text, and "" stands for a Unix socket. Headers from other peers are ignored.
@@ -24,20 +24,20 @@ class Proxies:
         networks = [text for text in trusted if text != "unix"]
         self._unix = len(networks) < len(tuple(trusted))
         self._networks = [ipaddress.ip_network(text) for text in networks]
-        self._known: dict[str, bool] = {"": self._unix}
+        self._cache: dict[str, bool] = {"": self._unix}
 
     def trusts(self, address: str) -> bool:
         """Return whether an address belongs to a trusted proxy."""
-        known = self._known.get(address)
-        if known is None:
-            if len(self._known) > _MOST_KNOWN:
-                self._known = {"": self._unix}
-            ip = _ip(address)
-            known = ip is not None and any(ip in network for network in self._networks)
-            self._known[address] = known
-        return known
+        trusted = self._cache.get(address)
+        if trusted is None:
+            if len(self._cache) > _MAX_CACHED:
+                self._cache = {"": self._unix}
+            ip = _parse_ip(address)
+            trusted = ip is not None and any(ip in network for network in self._networks)
+            self._cache[address] = trusted
+        return trusted
 
-    def client(self, peer: str, headers: Mapping[str, str]) -> str:
+    def client_ip(self, peer: str, headers: Mapping[str, str]) -> str:
         """Return the client of a request: the right-most address that is not a trusted proxy.
 
         Each proxy appends the address of its own client. Everything left of the first unknown
@@ -45,9 +45,9 @@ class Proxies:
         """
         if not self.trusts(peer):
             return peer
-        way = _all(headers, FORWARDED_FOR).split(",")
-        for text in reversed(way):
-            ip = _ip(_without_port(text.strip()))
+        hops = _joined_header(headers, FORWARDED_FOR).split(",")
+        for text in reversed(hops):
+            ip = _parse_ip(_without_port(text.strip()))
             if ip is None:
                 break
             peer = str(ip)
@@ -61,45 +61,45 @@ class Proxies:
         `scheme` and `host` are those of the last connection. An invalid host becomes `localhost`.
         """
         if self.trusts(peer):
-            said = _last(headers, FORWARDED_PROTO).lower()
-            scheme = _SCHEMES.get(said, scheme)
-            said = _last(headers, FORWARDED_HOST)
-            if _HOST.match(said):
-                host = said
+            forwarded = _last_header_value(headers, FORWARDED_PROTO).lower()
+            scheme = _SCHEMES.get(forwarded, scheme)
+            forwarded = _last_header_value(headers, FORWARDED_HOST)
+            if _HOST.match(forwarded):
+                host = forwarded
         return f"{scheme}://{host if _HOST.match(host) else 'localhost'}"
 
 
-def plain(peer: str | None) -> str:
+def normalize_ip(peer: str | None) -> str:
     """Return an address in its usual form: IPv4 not as IPv6, and without a zone."""
     if not peer:
         return ""
     if ":" not in peer:
         return peer
-    ip = _ip(peer)
+    ip = _parse_ip(peer)
     return peer if ip is None else str(ip)
 
 
-def counted_as(address: str) -> str:
+def rate_limit_key(address: str) -> str:
     """Return the key for limits: an IPv4 address, or the /64 network that a household gets."""
     if ":" not in address:
         return address
-    ip = _ip(address)
+    ip = _parse_ip(address)
     if ip is None or ip.version == 4:
         return address
     return str(ipaddress.ip_address(int(ip) >> 64 << 64)) + "/64"
 
 
-@lru_cache(_MOST_KNOWN // 10)
-def is_here(address: str) -> bool:
+@lru_cache(_MAX_CACHED // 10)
+def is_local(address: str) -> bool:
     """Return whether an address is this machine: loopback, or a Unix socket."""
     if not address:
         return True
-    ip = _ip(address)
+    ip = _parse_ip(address)
     return ip is not None and ip.is_loopback
 
 
-@lru_cache(_MOST_KNOWN)
-def _ip(text: str) -> ipaddress.IPv4Address | ipaddress.IPv6Address | None:
+@lru_cache(_MAX_CACHED)
+def _parse_ip(text: str) -> ipaddress.IPv4Address | ipaddress.IPv6Address | None:
     try:
         ip = ipaddress.ip_address(text.partition("%")[0])
     except ValueError:
@@ -118,12 +118,12 @@ def _without_port(text: str) -> str:
     return text
 
 
-def _all(headers: Mapping[str, str], name: str) -> str:
+def _joined_header(headers: Mapping[str, str], name: str) -> str:
     """Return all lines of a header, joined by commas."""
     getall = getattr(headers, "getall", None)
     return headers.get(name, "") if getall is None else ",".join(getall(name, ()))
 
 
-def _last(headers: Mapping[str, str], name: str) -> str:
+def _last_header_value(headers: Mapping[str, str], name: str) -> str:
     """Return the value that the last proxy added to a header."""
-    return _all(headers, name).rpartition(",")[2].strip()
+    return _joined_header(headers, name).rpartition(",")[2].strip()

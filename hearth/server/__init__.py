@@ -1,1 +1,1 @@
-"""The server process. `run` ties its parts together, and every other file here is one part."""
+"""The server process, which wires all other layers together. Start reading at `run`."""

@@ -4,101 +4,101 @@ import asyncio
 import logging
 from collections.abc import Callable
 
-from hearth.actions.bots.ephemeral import trim_interactions
-from hearth.actions.community.event_clock import run_events
-from hearth.actions.guilds.bans import resume_sweeps
-from hearth.actions.imports.guild_exports import finish_guild_exports
-from hearth.actions.imports.moving import run_sweeps
-from hearth.actions.imports.runs import keep_importing
-from hearth.actions.messages.channel_settings import forget_all_settings
-from hearth.actions.messages.collection import collect_blobs, collect_files
+from hearth.actions.bots.interactions.ephemeral import delete_expired_interactions
+from hearth.actions.community.scheduled_events.scheduler import run_event_scheduler
+from hearth.actions.guilds.bans import resume_ban_sweeps
+from hearth.actions.imports.claims.reassign_messages import run_author_sweeps
+from hearth.actions.imports.guild_exports import resume_guild_exports
+from hearth.actions.imports.tasks import supervise_imports
 from hearth.actions.messages.consumers import attachments, search, unread
 from hearth.actions.messages.copy_sync import run_copy_sync
-from hearth.actions.messages.direct_uploads import collect_direct
-from hearth.actions.messages.polls import end_polls
-from hearth.actions.messages.scheduled import send_scheduled
-from hearth.actions.moderation.expiry import run_expiry
-from hearth.actions.moderation.reports import trim_reports
-from hearth.actions.notifications import running
-from hearth.actions.notifications.saved import remind
-from hearth.actions.operator.departures import finish_deletions
-from hearth.actions.operator.exports import finish_exports, tidy_exports
-from hearth.actions.people.ended_sessions import trim_ended
-from hearth.actions.people.mentions import trim_mentions
-from hearth.actions.people.presences import end_stays
-from hearth.actions.people.sessions import USES_S, write_uses
-from hearth.actions.threads.archiving import keep_archiving
+from hearth.actions.messages.files.direct_uploads import collect_direct_uploads
+from hearth.actions.messages.files.garbage_collection import collect_blobs, collect_files
+from hearth.actions.messages.polls.votes import run_poll_expiry
+from hearth.actions.messages.scheduled import run_message_scheduler
+from hearth.actions.messages.settings_cleanup import delete_orphaned_settings
+from hearth.actions.moderation.reports import delete_expired_reports
+from hearth.actions.moderation.undo.expiry import run_expiry
+from hearth.actions.notifications import service
+from hearth.actions.notifications.saved_messages import run_reminders
+from hearth.actions.operator.account_deletion import finish_deletions
+from hearth.actions.operator.exports import prune_exports, resume_exports
+from hearth.actions.threads.auto_archive import run_auto_archive
+from hearth.actions.users.auth.revoked_sessions import prune_revocations
+from hearth.actions.users.auth.sessions import TOKEN_USE_FLUSH_INTERVAL_S, flush_token_uses
+from hearth.actions.users.mentions import trim_mentions
+from hearth.actions.users.presence import remove_temporary_members
 from hearth.actions.webhooks import crossposts
-from hearth.core.errors import Refused
-from hearth.core.ports.failures import StorageFull
-from hearth.edge.memory import calm, settle, settle_early, trimmer
+from hearth.core.errors import ApiError
+from hearth.core.ports.errors import StorageFullError
 from hearth.net.gateway.connection import Gateway
-from hearth.net.gateway.session import DETACHED_S
-from hearth.net.rest.sockets import HttpServer
-from hearth.server.alerts import keep_alerts
-from hearth.world import future_ids
-from hearth.world.upkeep import PURGING, purge_orphans, trim_journal
-from hearth.world.world import World
+from hearth.net.gateway.session import RESUME_TIMEOUT_S
+from hearth.net.rest.http_server import HttpServer
+from hearth.runtime import future_ids
+from hearth.runtime.maintenance import PURGE_TASK, purge_orphans, trim_journal
+from hearth.runtime.runtime import Runtime
+from hearth.server.operator.alerts import run_alerts
+from hearth.util.memory import collect_and_freeze, freeze_if_growing, load_malloc_trim, tune_gc
 
 logger = logging.getLogger(__name__)
 
 HOUR_S = 3600.0
 DAY_S = 86_400.0
 
-SETTLE_S, EARLY_S = 5.0, 0.25
-"""Intervals of the two kinds of garbage collection in `edge/memory.py`."""
+GC_INTERVAL_S, YOUNG_GC_INTERVAL_S = 5.0, 0.25
+"""Intervals of the two kinds of garbage collection in `util/memory.py`."""
 
-QUIET_S = 60.0
+STARTUP_DELAY_S = 60.0
 """Delay of clean-up jobs after the start, while returning clients need the machine."""
 
 
-def start_consumers(world: World) -> list[asyncio.Task[None]]:
+def start_consumers(runtime: Runtime) -> list[asyncio.Task[None]]:
     """Start the consumers of the message log's journal, and the jobs that must end with them.
 
     They read the log or send events. So a stopping server cancels them before it closes the log
     and saves the sessions.
     """
-    start = world.tasks.start
-    consumers = unread, attachments, search, crossposts, running
+    start = runtime.tasks.start
+    consumers = unread, attachments, search, crossposts, service
     return [
-        *(start(each.run(world), name=each.__name__) for each in consumers),
-        start(keep_archiving(world), name="threads"),
-        start(run_copy_sync(world), name="copies"),
-        start(end_polls(world), name="polls"),
-        start(run_sweeps(world), name="claims"),
-        start(run_expiry(world), name="expiry"),
-        start(keep_importing(world), name="imports"),
+        *(start(consumer.run(runtime), name=consumer.__name__) for consumer in consumers),
+        start(run_auto_archive(runtime), name="threads"),
+        start(run_copy_sync(runtime), name="copies"),
+        start(run_poll_expiry(runtime), name="polls"),
+        start(run_author_sweeps(runtime), name="claims"),
+        start(run_expiry(runtime), name="expiry"),
+        start(supervise_imports(runtime), name="imports"),
         # Work that a restart has interrupted, or that is due at a certain time.
-        start(purge_orphans(world), name=PURGING),
-        start(_finish_deletions(world), name="departures"),
-        start(resume_sweeps(world), name="ban-sweeps"),
-        start(_end_stays(world), name="stays"),
-        start(remind(world), name="reminders"),
-        start(send_scheduled(world), name="scheduled-messages"),
-        start(run_events(world), name="scheduled-events"),
-        start(keep_alerts(world), name="alerts"),
-        start(_keep_exports(world), name="exports"),
+        start(purge_orphans(runtime), name=PURGE_TASK),
+        start(_finish_deletions(runtime), name="departures"),
+        start(resume_ban_sweeps(runtime), name="ban-sweeps"),
+        start(_remove_temporary_members(runtime), name="stays"),
+        start(run_reminders(runtime), name="reminders"),
+        start(run_message_scheduler(runtime), name="scheduled-messages"),
+        start(run_event_scheduler(runtime), name="scheduled-events"),
+        start(run_alerts(runtime), name="alerts"),
+        start(_maintain_exports(runtime), name="exports"),
     ]
 
 
 def start_jobs(
-    world: World, gateway: Gateway, http: HttpServer, uses: Callable[[int], bool]
+    runtime: Runtime, gateway: Gateway, http: HttpServer, is_in_use: Callable[[int], bool]
 ) -> None:
-    """Start every other job. `world.tasks` ends them.
+    """Start every other job. `runtime.tasks` ends them.
 
-    `uses` returns whether a home must stay in memory.
+    `is_in_use` returns whether an aggregate must stay in memory.
     """
-    start = world.tasks.start
-    start(_trim(world), name="trim")
-    start(_collect_blobs(world), name="blobs")
-    start(_compare_blobs(world), name="comparison")
-    future_ids.report(world)
-    start(every(HOUR_S, lambda: future_ids.report(world)), name="future-ids")
-    start(_write_uses(world), name="uses")
-    start_sweeps(world, gateway, http, lambda: world.drop_idle(uses))
+    start = runtime.tasks.start
+    start(_trim(runtime), name="trim")
+    start(_collect_blobs(runtime), name="blobs")
+    start(_scrub_blobs(runtime), name="comparison")
+    future_ids.log_if_ahead(runtime)
+    start(run_periodically(HOUR_S, lambda: future_ids.log_if_ahead(runtime)), name="future-ids")
+    start(_flush_token_uses(runtime), name="uses")
+    start_sweeps(runtime, gateway, http, lambda: runtime.evict_idle(is_in_use))
 
 
-async def every(seconds: float, work: Callable[[], object]) -> None:
+async def run_periodically(seconds: float, work: Callable[[], object]) -> None:
     """Call `work` again and again, with this pause before each call. Log its errors."""
     while True:
         await asyncio.sleep(seconds)
@@ -109,102 +109,102 @@ async def every(seconds: float, work: Callable[[], object]) -> None:
 
 
 def start_sweeps(
-    world: World, gateway: Gateway, http: HttpServer, drop: Callable[[], object]
+    runtime: Runtime, gateway: Gateway, http: HttpServer, evict: Callable[[], object]
 ) -> None:
     """Close connections that are slow or gone, and keep the memory of this process small.
 
-    `drop` forgets homes that nobody uses.
+    `evict` forgets aggregates that nobody uses.
     """
-    trim = trimmer()
+    trim = load_malloc_trim()
 
-    def tidy() -> None:
-        drop()
+    def release_memory() -> None:
+        evict()
         trim()
 
-    calm()
-    settle()
-    start = world.tasks.start
-    start(every(1.0, gateway.sweep), name="sweep")
-    start(every(1.0, http.sweep), name="slow")
-    start(every(60.0, tidy), name="tidy")
-    start(every(SETTLE_S, settle), name="settle")
-    start(every(EARLY_S, settle_early), name="settle-early")
-    start(every(DAY_S, lambda: settle(thoroughly=True)), name="settle-all")
+    tune_gc()
+    collect_and_freeze()
+    start = runtime.tasks.start
+    start(run_periodically(1.0, gateway.sweep), name="sweep")
+    start(run_periodically(1.0, http.sweep), name="slow")
+    start(run_periodically(60.0, release_memory), name="tidy")
+    start(run_periodically(GC_INTERVAL_S, collect_and_freeze), name="settle")
+    start(run_periodically(YOUNG_GC_INTERVAL_S, freeze_if_growing), name="settle-early")
+    start(run_periodically(DAY_S, lambda: collect_and_freeze(full=True)), name="settle-all")
 
 
-async def _write_uses(world: World) -> None:
+async def _flush_token_uses(runtime: Runtime) -> None:
     """Save when tokens were last used."""
     while True:
-        await asyncio.sleep(USES_S)
-        await write_uses(world)
+        await asyncio.sleep(TOKEN_USE_FLUSH_INTERVAL_S)
+        await flush_token_uses(runtime)
 
 
-async def _end_stays(world: World) -> None:
+async def _remove_temporary_members(runtime: Runtime) -> None:
     """Remove temporary members who have not resumed their session after a restart."""
-    await asyncio.sleep(DETACHED_S)
-    await end_stays(world)
+    await asyncio.sleep(RESUME_TIMEOUT_S)
+    await remove_temporary_members(runtime)
 
 
-async def _finish_deletions(world: World) -> None:
+async def _finish_deletions(runtime: Runtime) -> None:
     """Finish open deletions of accounts. While storage is full or away, keep trying."""
     while True:
         try:
-            return await finish_deletions(world)
-        except (Refused, StorageFull) as error:
+            return await finish_deletions(runtime)
+        except (ApiError, StorageFullError) as error:
             logger.warning("deletions not finished reason=%s", error)
-        await asyncio.sleep(QUIET_S)
+        await asyncio.sleep(STARTUP_DELAY_S)
 
 
-async def _keep_exports(world: World) -> None:
+async def _maintain_exports(runtime: Runtime) -> None:
     """Finish data exports that a crash has interrupted, then delete old ones every hour."""
-    work = finish_exports
+    work = resume_exports
     while True:
         try:
-            await work(world)
-            await finish_guild_exports(world)
-        except (Refused, OSError) as error:
+            await work(runtime)
+            await resume_guild_exports(runtime)
+        except (ApiError, OSError) as error:
             logger.warning("exports not tidied reason=%s", error)
         await asyncio.sleep(HOUR_S)
-        work = tidy_exports
+        work = prune_exports
 
 
-async def _trim(world: World) -> None:
+async def _trim(runtime: Runtime) -> None:
     """Delete old rows, and settings of deleted channels, every hour."""
-    await asyncio.sleep(QUIET_S)
+    await asyncio.sleep(STARTUP_DELAY_S)
     while True:
         try:
-            await trim_journal(world)
-            await trim_mentions(world)
-            await forget_all_settings(world)
-            await trim_ended(world)
-            await trim_interactions(world)
-            await trim_reports(world)
-        except StorageFull as error:
+            await trim_journal(runtime)
+            await trim_mentions(runtime)
+            await delete_orphaned_settings(runtime)
+            await prune_revocations(runtime)
+            await delete_expired_interactions(runtime)
+            await delete_expired_reports(runtime)
+        except StorageFullError as error:
             logger.warning("%s, journal, mentions and settings not trimmed", error.reason)
         await asyncio.sleep(HOUR_S)
 
 
-async def _collect_blobs(world: World) -> None:
+async def _collect_blobs(runtime: Runtime) -> None:
     """Delete files that nothing refers to, every hour."""
     while True:
         await asyncio.sleep(HOUR_S)
         try:
-            await collect_files(world)
-            await collect_blobs(world)
-            await collect_direct(world)
-        except StorageFull as error:
+            await collect_files(runtime)
+            await collect_blobs(runtime)
+            await collect_direct_uploads(runtime)
+        except StorageFullError as error:
             logger.warning("unused files not deleted reason=%s", error)
         except Exception:
             logger.exception("unused files not deleted")
 
 
-async def _compare_blobs(world: World) -> None:
+async def _scrub_blobs(runtime: Runtime) -> None:
     """Compare files with their hashes: some every hour, and all within a week."""
     while True:
         await asyncio.sleep(HOUR_S)
         try:
-            await world.blobs.compare_some()
-        except StorageFull as error:
+            await runtime.blobs.verify_batch()
+        except StorageFullError as error:
             logger.warning("files not compared reason=%s", error)
         except Exception:
             logger.exception("files not compared")

@@ -6,27 +6,27 @@ from collections.abc import Callable
 from functools import partial
 from typing import Literal
 
-from hearth.edge.lag import Lag
-from hearth.edge.metrics import Errors, Metrics, resident_bytes
 from hearth.net.gateway.connection import Gateway
-from hearth.net.rest.serve import Rest
-from hearth.net.rest.sockets import HttpServer
-from hearth.net.voice.door import VoiceDoor
-from hearth.server.crew import Worker
-from hearth.store.directory import SqlDirectory
+from hearth.net.rest.app import HttpApp
+from hearth.net.rest.http_server import HttpServer
+from hearth.net.voice.gateway import VoiceGateway
+from hearth.runtime.runtime import Runtime
+from hearth.server.workers.supervisor import Worker
 from hearth.store.messages.log import LmdbLog
-from hearth.world.world import World
+from hearth.store.metadata import SqlMetadataStore
+from hearth.util.loop_lag import LoopLagMonitor
+from hearth.util.metrics import ErrorCounter, Metrics, resident_bytes
 
 
-def count_worker(
-    metrics: Metrics, world: World, gateway: Gateway, server: HttpServer, worker: Worker | None
+def register_worker_metrics(
+    metrics: Metrics, runtime: Runtime, gateway: Gateway, server: HttpServer, worker: Worker | None
 ) -> None:
     """Show the sessions, connections and memory of this process."""
-    errors, lag = Errors(), Lag()
+    errors, lag = ErrorCounter(), LoopLagMonitor()
     logging.getLogger().addHandler(errors)
 
-    gauge = partial(_read, metrics, "gauge")
-    counter = partial(_read, metrics, "counter")
+    gauge = partial(_register, metrics, "gauge")
+    counter = partial(_register, metrics, "counter")
     gauge("hearth_workers", "Processes that serve clients.",
           lambda: int(worker is None or bool(worker.sockets)))  # fmt: skip
     counter("hearth_worker_crashes_total", "Processes that ended with an error and were replaced.",
@@ -35,15 +35,15 @@ def count_worker(
           lambda: len(gateway.sessions))  # fmt: skip
     gauge("hearth_gateway_connections", "Open gateway connections.",
           lambda: len(gateway.connections))  # fmt: skip
-    counter("hearth_events_total", "Events sent to gateway sessions.", gateway.events)
+    counter("hearth_events_total", "Events sent to gateway sessions.", gateway.event_count)
     gauge("hearth_http_connections", "Open HTTP connections.", lambda: len(server.clients()))
     counter("hearth_connections_refused_total",
             "Connections refused because their address had too many.",
-            lambda: server.refused)  # fmt: skip
+            lambda: server.rejected)  # fmt: skip
     counter("hearth_connections_slow_total", "Connections closed because they were too slow.",
             lambda: server.slow)  # fmt: skip
     gauge("hearth_homes", "Guilds, private channels and users in memory.",
-          lambda: len(world.homes))  # fmt: skip
+          lambda: len(runtime.aggregates))  # fmt: skip
     counter("hearth_errors_total", "Errors in the log of this process.", lambda: errors.count)
     gauge("hearth_resident_bytes", "Resident memory of this process.", resident_bytes)
     gauge("hearth_loop_lag_seconds", "Longest delay of the event loop in the last ten seconds.",
@@ -53,37 +53,37 @@ def count_worker(
     counter("hearth_processor_seconds_total", "Processor time of this process.", time.process_time)
 
 
-def count_stores(metrics: Metrics, world: World, rest: Rest) -> None:
+def register_store_metrics(metrics: Metrics, runtime: Runtime, rest: HttpApp) -> None:
     """Show the state of the stores, which one process writes."""
-    log = world.log
-    directory = world.directory
+    log = runtime.log
+    metadata = runtime.metadata
     assert isinstance(log, LmdbLog)
-    assert isinstance(directory, SqlDirectory)
-    gauge = partial(_read, metrics, "gauge")
+    assert isinstance(metadata, SqlMetadataStore)
+    gauge = partial(_register, metrics, "gauge")
     gauge("hearth_log_queue", "Changes to messages that wait for the disk.",
-          log.queued)  # fmt: skip
+          log.queue_length)  # fmt: skip
     gauge("hearth_search_lag", "Seconds by which the search index is behind.",
-          lambda: world.indexing.behind_s(world.clock.now()))  # fmt: skip
+          lambda: runtime.search.lag_s(runtime.clock.now()))  # fmt: skip
     gauge("hearth_ready", "1 if /readyz reports that the server is ready.",
-          lambda: int(not rest.closing and log.refusal() is None))  # fmt: skip
-    metrics.read_each(
+          lambda: int(not rest.closing and log.rejection_reason() is None))  # fmt: skip
+    metrics.register_labeled(
         "hearth_storage_away", "gauge",
         "1 if the database or the cluster with this data could not be reached at its last use.",
-        lambda: {'data="messages"': int(log.away()), 'data="metadata"': int(directory.away())},
+        lambda: {'data="messages"': int(log.is_upstream_unavailable()), 'data="metadata"': int(metadata.is_unavailable())},
     )  # fmt: skip
     gauge("hearth_alerts", "Alerts for operators that are not cleared.",
-          lambda: len(world.alerts.active()))  # fmt: skip
+          lambda: len(runtime.alerts.active()))  # fmt: skip
     gauge("hearth_damaged", "Damaged messages and files that were found.",
-          lambda: len(log.damaged()) + len(world.blobs.damaged()))  # fmt: skip
+          lambda: len(log.damaged()) + len(runtime.blobs.damaged()))  # fmt: skip
 
 
-def count_voice(metrics: Metrics, voice: VoiceDoor) -> None:
+def register_voice_metrics(metrics: Metrics, voice: VoiceGateway) -> None:
     """Show the state of voice, by the process that carries it. `main` is the server itself."""
-    metrics.read("hearth_voice_sessions", "gauge", "People and bots connected to voice.",
-                 lambda: len(voice.seats))  # fmt: skip
+    metrics.register("hearth_voice_sessions", "gauge", "People and bots connected to voice.",
+                 lambda: len(voice.participants))  # fmt: skip
 
     def each(name: str, kind: Literal["gauge", "counter"], text: str, field: str) -> None:
-        metrics.read_each(name, kind, text, lambda: {
+        metrics.register_labeled(name, kind, text, lambda: {
             f'process="{each.process}"': getattr(each, field) for each in voice.health()
         })  # fmt: skip
 
@@ -99,11 +99,11 @@ def count_voice(metrics: Metrics, voice: VoiceDoor) -> None:
          "restarts")  # fmt: skip
 
 
-def _read(
+def _register(
     metrics: Metrics,
     kind: Literal["gauge", "counter"],
     name: str,
     text: str,
     value: Callable[[], float],
 ) -> None:
-    metrics.read(name, kind, text, value)
+    metrics.register(name, kind, text, value)

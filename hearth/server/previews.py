@@ -1,39 +1,45 @@
-"""Gives the world its link previews, unless the operator turned them off."""
+"""Gives the runtime its link previews, unless the operator turned them off."""
 
-from hearth.actions.messages.page_reader import PageReader
-from hearth.actions.messages.previews import LinkPreviews
+from hearth.actions.messages.previews.fetch import PreviewFetcher
+from hearth.actions.messages.previews.unfurl import LinkUnfurler
 from hearth.config import Config
-from hearth.net.outside.addresses import Outside
-from hearth.net.outside.previews import WebClient
-from hearth.server.stored_settings import LiveSettings
-from hearth.world.world import World
+from hearth.net.outbound.policy import OutboundPolicy
+from hearth.net.outbound.previews import HttpWebClient
+from hearth.runtime.runtime import Runtime
+from hearth.server.operator.stored_settings import LiveSettings
 
 
-def keep_previews(live: LiveSettings, world: World) -> None:
+def start_previews(live: LiveSettings, runtime: Runtime) -> None:
     """Open the previews, and follow their settings."""
 
-    def follow(before: Config, now: Config) -> None:
-        if before.previews != now.previews:
-            open_previews(now, world)
+    def on_change(before: Config, after: Config) -> None:
+        if before.previews != after.previews:
+            configure_previews(after, runtime)
 
-    open_previews(live.config, world)
-    live.hooks.append(follow)
+    configure_previews(live.config, runtime)
+    live.hooks.append(on_change)
 
 
-def open_previews(config: Config, world: World) -> None:
-    """Let messages get previews of their links, and webhooks the pictures that they name."""
+def configure_previews(config: Config, runtime: Runtime) -> None:
+    """Let messages get previews of their links, and webhooks the images that they name."""
     if config.previews.enabled:
-        previews = LinkPreviews(world, reader_of(config, world))
-        world.preview_links, world.webhooks.download = previews.add, previews.picture
+        previews = LinkUnfurler(runtime, create_page_reader(config, runtime))
+        runtime.messages.preview_links, runtime.webhooks.download = (
+            previews.enqueue,
+            previews.fetch_image,
+        )
     else:
-        world.preview_links, world.webhooks.download = lambda home, message: None, None
+        runtime.messages.preview_links, runtime.webhooks.download = (
+            lambda aggregate, message: None,
+            None,
+        )
 
 
-def reader_of(config: Config, world: World, *, strict: bool = False) -> PageReader:
+def create_page_reader(config: Config, runtime: Runtime, *, strict: bool = False) -> PreviewFetcher:
     """Return a reader of the pages that these settings allow."""
-    outside = Outside(
+    outbound = OutboundPolicy(
         config.outside.allowed_hosts,
-        refused=config.previews.refused_domains,
+        blocked=config.previews.refused_domains,
         proxy=config.outside.proxy,
     )
-    return PageReader(world, WebClient(outside), strict=strict)
+    return PreviewFetcher(runtime, HttpWebClient(outbound), strict=strict)

@@ -6,25 +6,25 @@ from hearth.config import Config
 from hearth.core.ports.clock import Clock
 
 if TYPE_CHECKING:
-    from hearth.net.outside.oidc import Oidc
+    from hearth.net.outbound.oidc import OidcClient
 
 
-def providers_of(config: Config, clock: Clock) -> "dict[str, Oidc]":
+def create_sso_providers(config: Config, clock: Clock) -> "dict[str, OidcClient]":
     """Return the providers of the sections `[sso.ID]`, by ID. None of them is contacted yet."""
     if not config.sso:
         return {}
-    from hearth.net.outside.oidc import Oidc  # Only servers with a provider need this module.
+    from hearth.net.outbound.oidc import OidcClient
 
     return {
-        id: Oidc(
-            name=each.name or id,
-            issuer=each.issuer or "",
-            client_id=each.client_id or "",
-            client_secret=each.client_secret,
-            new_accounts=None if each.new_accounts == "registration" else each.new_accounts,
+        id: OidcClient(
+            name=provider.name or id,
+            issuer=provider.issuer or "",
+            client_id=provider.client_id or "",
+            client_secret=provider.client_secret,
+            new_accounts=None if provider.new_accounts == "registration" else provider.new_accounts,
             clock=clock,
             hosts=config.outside.allowed_hosts,
             proxy=config.outside.proxy,
         )
-        for id, each in config.sso.items()
+        for id, provider in config.sso.items()
     }

@@ -7,107 +7,109 @@ from collections.abc import Awaitable, Callable, Sequence
 from importlib import import_module
 
 from hearth.config import Config
-from hearth.core.ports.voice import Media, MediaListener, MediaSettings
-from hearth.core.voice_nodes import TICK_S
-from hearth.edge.addresses import LOOPBACK, own_ipv4
-from hearth.edge.metrics import Metrics
+from hearth.core.voice.placement import TICK_INTERVAL_S
+from hearth.core.voice.ports import MediaBackend, MediaListener, MediaSettings
 from hearth.net.gateway.connection import Gateway
-from hearth.net.rest.serve import Rest
-from hearth.net.rest.sockets import HttpServer
+from hearth.net.rest.app import HttpApp
+from hearth.net.rest.http_server import HttpServer
 from hearth.net.voice.connection import VoiceConnection
-from hearth.net.voice.conversation import Caller
-from hearth.net.voice.door import VoiceDoor
-from hearth.net.voice.placing import Placing
-from hearth.net.voice.turn import GUEST, TRY_S, Turn, stun_of
-from hearth.server.jobs import every
-from hearth.server.metrics import count_voice
-from hearth.sfu.udp import bound
-from hearth.world.world import World
+from hearth.net.voice.gateway import VoiceGateway
+from hearth.net.voice.placement import RoomPlacer
+from hearth.net.voice.protocol import VoiceClientInfo
+from hearth.net.voice.turn import GUEST, PROBE_TTL_S, TurnCredentials, stun_urls
+from hearth.runtime.runtime import Runtime
+from hearth.server.jobs import run_periodically
+from hearth.server.metrics import register_voice_metrics
+from hearth.sfu.transport.udp import bind_udp
+from hearth.util.addresses import LOOPBACK, local_ipv4
+from hearth.util.metrics import Metrics
 
 logger = logging.getLogger(__name__)
 
-Place = tuple[str, int]
+SocketAddress = tuple[str, int]
 """A host and a port."""
 
 
-def open_voice(
+def start_voice(
     config: Config,
-    world: World,
+    runtime: Runtime,
     gateway: Gateway,
-    rest: Rest,
+    rest: HttpApp,
     http: HttpServer,
     metrics: Metrics,
-    places: Sequence[Place],
-) -> VoiceDoor | None:
-    """Offer voice to clients. `places` are the TCP addresses that the server listens on.
+    addresses: Sequence[SocketAddress],
+) -> VoiceGateway | None:
+    """Offer voice to clients. `addresses` are the TCP addresses that the server listens on.
 
     Return None if there is no address for media.
     """
-    voice = voice_door(config, gateway, http, places)
+    voice = create_voice_gateway(config, gateway, http, addresses)
     if voice is None:
         gateway.has_voice = False
         return None
 
     def connect(
-        transport: asyncio.Transport, caller: Caller, left: Callable[[], None]
+        transport: asyncio.Transport, caller: VoiceClientInfo, on_close: Callable[[], None]
     ) -> VoiceConnection:
-        return VoiceConnection(voice, transport, caller, left)
+        return VoiceConnection(voice, transport, caller, on_close)
 
     rest.voice = connect
     rest.same_address = config.voice.same_address
     rest.voice_ip = next((ip for ip in config.voice.addresses if "." in ip), "")
-    world.check_voice = voice.check
-    _offer_tests(config, world)
-    world.voice_health = voice.health
-    world.tasks.start(every(1.0, voice.sweep), name="voice")
-    count_voice(metrics, voice)
+    runtime.voice.check = voice.probe_routes
+    _enable_connection_tests(config, runtime)
+    runtime.voice.health = voice.health
+    runtime.tasks.start(run_periodically(1.0, voice.sweep), name="voice")
+    register_voice_metrics(metrics, voice)
     return voice
 
 
-def place_voice(config: Config, world: World, name: str) -> None:
+def start_voice_placement(config: Config, runtime: Runtime, name: str) -> None:
     """Place the rooms of a cluster, as its owner on the node `name`."""
-    placing = Placing(world, name)
-    world.check_voice, world.voice_health = placing.check, placing.health
-    _offer_tests(config, world)
-    world.tasks.start(every(TICK_S, placing.tick), name="voice")
+    placement = RoomPlacer(runtime, name)
+    runtime.voice.check, runtime.voice.health = placement.probe_routes, placement.health
+    _enable_connection_tests(config, runtime)
+    runtime.tasks.start(run_periodically(TICK_INTERVAL_S, placement.tick), name="voice")
 
 
-def _offer_tests(config: Config, world: World) -> None:
+def _enable_connection_tests(config: Config, runtime: Runtime) -> None:
     """Let browsers test their connection, with short-lived passwords. User 0 is a guest."""
-    turn = Turn(config.voice.turn, config.voice.turn_secret or "")
-    world.voice_relays = lambda user_id: turn.servers(user_id or GUEST, world.clock.wall(), TRY_S)
+    turn = TurnCredentials(config.voice.turn, config.voice.turn_secret or "")
+    runtime.voice.relays = lambda user_id: turn.servers(
+        user_id or GUEST, runtime.clock.wall(), PROBE_TTL_S
+    )
 
 
-def voice_door(
+def create_voice_gateway(
     config: Config,
     gateway: Gateway,
     http: HttpServer,
-    places: Sequence[Place],
+    addresses: Sequence[SocketAddress],
     node: str = "",
-    level: Callable[[], Awaitable[object]] | None = None,
-) -> VoiceDoor | None:
+    wait_for_sync: Callable[[], Awaitable[object]] | None = None,
+) -> VoiceGateway | None:
     """Return the voice gateway, which starts the media server at its first use."""
-    place = _place(config, places)
-    if place is None:
+    address = _udp_address(config, addresses)
+    if address is None:
         logger.info("no voice: the server has no TCP address, and [voice] udp is not set")
         return None
-    settings = _settings(config, place, places)
+    settings = _media_settings(config, address, addresses)
 
     def bind(number: int) -> socket.socket:
         """Bind the UDP port of process `number`."""
-        port = place[1] + number if place[1] else 0
+        port = address[1] + number if address[1] else 0
         try:
-            return bound(place[0], port)
+            return bind_udp(address[0], port)
         except (OSError, OverflowError) as error:
             if config.voice.udp is not None:
                 raise
             # Another program uses this port. Clients are told the port that is used instead.
             logger.warning("UDP port taken port=%d reason=%s", port, error)
-            return bound(place[0], 0)
+            return bind_udp(address[0], 0)
 
-    async def open_media(listener: MediaListener) -> Media:
+    async def open_media(listener: MediaListener) -> MediaBackend:
         # The modules are large, and a server without voice calls needs none of them.
-        media: Media
+        media: MediaBackend
         if config.voice.processes:
             module = await asyncio.to_thread(import_module, "hearth.sfu.processes")
             udp = [bind(number) for number in range(config.voice.processes)]
@@ -115,47 +117,49 @@ def voice_door(
         else:
             module = await asyncio.to_thread(import_module, "hearth.sfu.media")
             media = module.open_media(listener, bind(0), settings)
-        http.media = media.stream
+        http.media = media.accept_tcp
         return media
 
-    return VoiceDoor(
-        gateway.world,
+    return VoiceGateway(
+        gateway.runtime,
         open_media,
-        away=gateway.is_away,
+        is_afk=gateway.is_afk,
         scale=config.limits.scale,
-        turn=Turn(config.voice.turn, config.voice.turn_secret or ""),
+        turn=TurnCredentials(config.voice.turn, config.voice.turn_secret or ""),
         p2p=config.voice.p2p,
-        stun=stun_of(config.voice.turn, config.voice.stun),
+        stun=stun_urls(config.voice.turn, config.voice.stun),
         node=node,
-        level=level,
+        wait_synced=wait_for_sync,
     )
 
 
-def media_ip_of(config: Config, places: Sequence[Place]) -> str:
+def get_media_ip(config: Config, addresses: Sequence[SocketAddress]) -> str:
     """Return the address of this node for the media of bots, which know only IPv4."""
-    place = _place(config, places)
-    hosts = () if place is None else _settings(config, place, places).hosts
-    return next((host for host in hosts if "." in host), "") or own_ipv4()
+    address = _udp_address(config, addresses)
+    hosts = () if address is None else _media_settings(config, address, addresses).hosts
+    return next((host for host in hosts if "." in host), "") or local_ipv4()
 
 
-def _place(config: Config, places: Sequence[Place]) -> Place | None:
+def _udp_address(config: Config, addresses: Sequence[SocketAddress]) -> SocketAddress | None:
     """Return where media arrives by UDP: the setting, or else the first TCP address."""
     if config.voice.udp is not None:
         host, _, port = config.voice.udp.rpartition(":")
         return host.removeprefix("[").removesuffix("]"), int(port)
-    return places[0] if places else None
+    return addresses[0] if addresses else None
 
 
-def _settings(config: Config, place: Place, places: Sequence[Place]) -> MediaSettings:
+def _media_settings(
+    config: Config, address: SocketAddress, addresses: Sequence[SocketAddress]
+) -> MediaSettings:
     """Return what the media server must know."""
-    everywhere = place[0] in ("", "0.0.0.0", "::")  # noqa: S104
+    is_wildcard = address[0] in ("", "0.0.0.0", "::")  # noqa: S104
     # Plain text can be sent to another process; no encoder knows the class `Ip`.
     named = tuple(map(str, config.voice.addresses))
-    hosts = named or ((own_ipv4(), LOOPBACK) if everywhere else (place[0],))
+    hosts = named or ((local_ipv4(), LOOPBACK) if is_wildcard else (address[0],))
     return MediaSettings(
-        host=place[0],
+        host=address[0],
         hosts=hosts,
-        tcp_port=places[0][1] if places else 0,
+        tcp_port=addresses[0][1] if addresses else 0,
         stun=config.voice.stun or "",
         viewer_kbps=config.voice.viewer_kbps,
         upload_kbps=config.voice.upload_kbps,

@@ -4,15 +4,15 @@ import math
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
-_GUESS = (200_000.0, 700_000.0, 2_500_000.0)
+_DEFAULT_BITRATES = (200_000.0, 700_000.0, 2_500_000.0)
 """Assumed bits/s of layers that were not measured yet, from the smallest of three."""
 
-_SLACK = 1.15
+_UPGRADE_HEADROOM = 1.15
 """A better layer needs a little more free bandwidth than it costs, so that layers do not flicker.
 """
 
 
-class Ask(NamedTuple):
+class LayerRequest(NamedTuple):
     """One stream that a viewer shows."""
 
     ssrc: int
@@ -25,84 +25,99 @@ class Ask(NamedTuple):
     """bits/s of its layers, smallest first. 0 is not measured."""
     heights: Sequence[int]
     """Picture heights of its layers. 0 is unknown."""
-    now: int | None
+    current_layer: int | None
     """The layer that the viewer gets now."""
 
 
-def ideal(ask: Ask) -> int:
+def ideal_layer(request: LayerRequest) -> int:
     """Return the layer for unlimited bandwidth: the smallest that fills the shown area."""
-    best = len(ask.bitrates) - 1
-    chosen = min(best, ask.quality * len(ask.bitrates) // 101)
-    if ask.pixels and all(ask.heights):
-        for rank, height in enumerate(ask.heights):
+    best = len(request.bitrates) - 1
+    chosen = min(best, request.quality * len(request.bitrates) // 101)
+    if request.pixels and all(request.heights):
+        for rank, height in enumerate(request.heights):
             # Videos are 16:9, and nobody sees that a picture is enlarged a little.
-            if height * height * 16 / 9 * 1.3 >= ask.pixels:
+            if height * height * 16 / 9 * 1.3 >= request.pixels:
                 return min(rank, chosen)
     return chosen
 
 
-def allocate(asks: Sequence[Ask], budget: float, cap: float = math.inf) -> dict[int, int]:
+def allocate(
+    requests: Sequence[LayerRequest], budget: float, cap: float = math.inf
+) -> dict[int, int]:
     """Return the layer of each stream, by SSRC.
 
     Every stream gets its smallest layer, even if the budget is too small, because the budget is an
     estimate. Streams that exceed the cap get -1, which is nothing. Then screens improve step by
     step, and after them the largest pictures.
     """
-    ranked = sorted(asks, key=lambda ask: (not ask.screen, -ask.pixels, -ask.quality, ask.ssrc))
+    ranked = sorted(
+        requests,
+        key=lambda request: (not request.screen, -request.pixels, -request.quality, request.ssrc),
+    )
     chosen: dict[int, int] = {}
     spent = 0.0
-    for ask in ranked:
-        poorest = _bitrate(ask, 0)
-        chosen[ask.ssrc] = 0 if spent + poorest <= cap else -1
-        spent += poorest * (chosen[ask.ssrc] + 1)
-    left = min(budget, cap) - spent
+    for request in ranked:
+        lowest = _bitrate(request, 0)
+        chosen[request.ssrc] = 0 if spent + lowest <= cap else -1
+        spent += lowest * (chosen[request.ssrc] + 1)
+    remaining = min(budget, cap) - spent
     rising = True
     while rising:
         rising = False
-        for ask in ranked:
-            rank = chosen[ask.ssrc] + 1
-            if rank == 0 or rank > ideal(ask):
+        for request in ranked:
+            rank = chosen[request.ssrc] + 1
+            if rank == 0 or rank > ideal_layer(request):
                 continue
-            more = _bitrate(ask, rank) - _bitrate(ask, rank - 1)
+            increase = _bitrate(request, rank) - _bitrate(request, rank - 1)
             # A layer that is shown already needs no reserve.
-            slack = 1.0 if ask.now is not None and ask.now >= rank else _SLACK
-            if more * slack <= left:
-                left -= more
-                chosen[ask.ssrc] = rank
+            headroom = (
+                1.0
+                if request.current_layer is not None and request.current_layer >= rank
+                else _UPGRADE_HEADROOM
+            )
+            if increase * headroom <= remaining:
+                remaining -= increase
+                chosen[request.ssrc] = rank
                 rising = True
     return chosen
 
 
-def cost(asks: Sequence[Ask], chosen: Mapping[int, int]) -> float:
+def total_bitrate(requests: Sequence[LayerRequest], chosen: Mapping[int, int]) -> float:
     """Return the bits/s of the chosen layers."""
-    return sum(_bitrate(ask, chosen[ask.ssrc]) for ask in asks if chosen[ask.ssrc] >= 0)
+    return sum(
+        _bitrate(request, chosen[request.ssrc]) for request in requests if chosen[request.ssrc] >= 0
+    )
 
 
-def following(asks: Sequence[Ask], chosen: Mapping[int, int]) -> float:
+def next_upgrade_bitrate(requests: Sequence[LayerRequest], chosen: Mapping[int, int]) -> float:
     """Return the budget that the next better layer needs, or 0 if nobody wants more."""
     steps = [
-        _bitrate(ask, rank + 1) - (_bitrate(ask, rank) if rank >= 0 else 0.0)
-        for ask in asks
-        if (rank := chosen[ask.ssrc]) < ideal(ask)
+        _bitrate(request, rank + 1) - (_bitrate(request, rank) if rank >= 0 else 0.0)
+        for request in requests
+        if (rank := chosen[request.ssrc]) < ideal_layer(request)
     ]
-    return cost(asks, chosen) + _SLACK * min(steps) if steps else 0.0
+    return total_bitrate(requests, chosen) + _UPGRADE_HEADROOM * min(steps) if steps else 0.0
 
 
-def shares(wants: Sequence[float], capacity: float) -> list[float]:
+def fair_shares(demands: Sequence[float], capacity: float) -> list[float]:
     """Return what each viewer gets of a limited capacity.
 
     Viewers who want little get all of it. The others get equal shares.
     """
-    given = [0.0] * len(wants)
-    left = capacity
-    for done, number in enumerate(sorted(range(len(wants)), key=lambda each: wants[each])):
-        given[number] = min(wants[number], left / (len(wants) - done))
-        left -= given[number]
-    return given
+    granted = [0.0] * len(demands)
+    remaining = capacity
+    for done, number in enumerate(sorted(range(len(demands)), key=lambda each: demands[each])):
+        granted[number] = min(demands[number], remaining / (len(demands) - done))
+        remaining -= granted[number]
+    return granted
 
 
-def _bitrate(ask: Ask, rank: int) -> float:
-    measured = ask.bitrates[rank]
+def _bitrate(request: LayerRequest, rank: int) -> float:
+    measured = request.bitrates[rank]
     if measured > 0:
         return measured
-    return _GUESS[rank + len(_GUESS) - len(ask.bitrates)] if len(ask.bitrates) <= 3 else _GUESS[-1]
+    return (
+        _DEFAULT_BITRATES[rank + len(_DEFAULT_BITRATES) - len(request.bitrates)]
+        if len(request.bitrates) <= 3
+        else _DEFAULT_BITRATES[-1]
+    )

@@ -3,11 +3,11 @@
 
 from typing import NamedTuple
 
-PICTURES = 1 << 15
-LEVEL_ZEROES = 1 << 8
+PICTURE_ID_MODULUS = 1 << 15
+TL0_INDEX_MODULUS = 1 << 8
 
 
-class Peek(NamedTuple):
+class PayloadInfo(NamedTuple):
     """Facts about the payload of one packet."""
 
     keyframe: bool
@@ -24,85 +24,85 @@ class Peek(NamedTuple):
     height: int = 0
 
 
-NOTHING = Peek(False, False)
+NO_INFO = PayloadInfo(False, False)
 
 
-def vp8(payload: bytes) -> Peek:
+def parse_vp8(payload: bytes) -> PayloadInfo:
     """Read a VP8 payload. Truncated ones show nothing."""
     size = len(payload)
     if size < 2:
-        return NOTHING
+        return NO_INFO
     first = payload[0]
-    at = 1
+    offset = 1
     picture_at = picture = level_at = level = 0
     if first & 0x80:
         extended = payload[1]
-        at = 2
+        offset = 2
         if extended & 0x80:
-            if at + 1 >= size:
-                return NOTHING
-            if payload[at] & 0x80:
-                picture_at = at
-                picture = (payload[at] & 0x7F) << 8 | payload[at + 1]
-                at += 2
+            if offset + 1 >= size:
+                return NO_INFO
+            if payload[offset] & 0x80:
+                picture_at = offset
+                picture = (payload[offset] & 0x7F) << 8 | payload[offset + 1]
+                offset += 2
             else:
                 # An ID of seven bits wraps within seconds. It is left unchanged.
-                at += 1
+                offset += 1
         if extended & 0x40:
-            if at >= size:
-                return NOTHING
-            level_at, level = at, payload[at]
-            at += 1
+            if offset >= size:
+                return NO_INFO
+            level_at, level = offset, payload[offset]
+            offset += 1
         if extended & 0x30:
-            at += 1
+            offset += 1
     begins = bool(first & 0x10) and not first & 0x07
-    if not begins or at + 3 > size:
-        return Peek(False, begins, picture_at, picture, level_at, level)
-    keyframe = not payload[at] & 1
+    if not begins or offset + 3 > size:
+        return PayloadInfo(False, begins, picture_at, picture, level_at, level)
+    keyframe = not payload[offset] & 1
     width = height = 0
     if keyframe:
-        if at + 10 > size or payload[at + 3 : at + 6] != b"\x9d\x01\x2a":
-            return Peek(False, begins, picture_at, picture, level_at, level)
-        width = (payload[at + 7] << 8 | payload[at + 6]) & 0x3FFF
-        height = (payload[at + 9] << 8 | payload[at + 8]) & 0x3FFF
-    return Peek(keyframe, begins, picture_at, picture, level_at, level, width, height)
+        if offset + 10 > size or payload[offset + 3 : offset + 6] != b"\x9d\x01\x2a":
+            return PayloadInfo(False, begins, picture_at, picture, level_at, level)
+        width = (payload[offset + 7] << 8 | payload[offset + 6]) & 0x3FFF
+        height = (payload[offset + 9] << 8 | payload[offset + 8]) & 0x3FFF
+    return PayloadInfo(keyframe, begins, picture_at, picture, level_at, level, width, height)
 
 
-def renumbered(payload: bytes, peek: Peek, picture: int, level: int) -> bytes:
+def renumber_vp8(payload: bytes, info: PayloadInfo, picture: int, level: int) -> bytes:
     """Return a VP8 payload with both numbers increased."""
-    made = bytearray(payload)
-    if peek.picture_at:
-        number = (peek.picture + picture) % PICTURES
-        made[peek.picture_at] = 0x80 | number >> 8
-        made[peek.picture_at + 1] = number & 0xFF
-    if peek.level_at:
-        made[peek.level_at] = (peek.level + level) % LEVEL_ZEROES
-    return bytes(made)
+    result = bytearray(payload)
+    if info.picture_at:
+        number = (info.picture + picture) % PICTURE_ID_MODULUS
+        result[info.picture_at] = 0x80 | number >> 8
+        result[info.picture_at + 1] = number & 0xFF
+    if info.level_at:
+        result[info.level_at] = (info.level + level) % TL0_INDEX_MODULUS
+    return bytes(result)
 
 
-_PARAMETERS, _IDR = 7, 5
+_SPS, _IDR = 7, 5
 _STAP_A, _FU_A = 24, 28
 
 
-def h264(payload: bytes) -> Peek:
+def parse_h264(payload: bytes) -> PayloadInfo:
     """Read an H264 payload of packetization mode 1.
 
     A keyframe begins with its parameters (SPS), which browsers send before each one. New viewers
     cannot decode a slice alone.
     """
     if not payload:
-        return NOTHING
+        return NO_INFO
     kind = payload[0] & 31
     if kind == _STAP_A:
-        at = 1
-        while at + 3 <= len(payload):
-            if payload[at + 2] & 31 == _PARAMETERS:
-                return Peek(True, True)
-            at += 2 + (payload[at] << 8 | payload[at + 1])
-        return Peek(False, True)
+        offset = 1
+        while offset + 3 <= len(payload):
+            if payload[offset + 2] & 31 == _SPS:
+                return PayloadInfo(True, True)
+            offset += 2 + (payload[offset] << 8 | payload[offset + 1])
+        return PayloadInfo(False, True)
     if kind == _FU_A:
-        return Peek(False, len(payload) > 1 and bool(payload[1] & 0x80))
-    return Peek(kind == _PARAMETERS, True)
+        return PayloadInfo(False, len(payload) > 1 and bool(payload[1] & 0x80))
+    return PayloadInfo(kind == _SPS, True)
 
 
-PEEKS = {"VP8": vp8, "H264": h264}
+PAYLOAD_PARSERS = {"VP8": parse_vp8, "H264": parse_h264}

@@ -1,7 +1,7 @@
 """The messages between the server and a voice process.
 
-Each message is a length of four bytes, and one of `Order` or `Word` as MessagePack. The socket is
-an unnamed pair, so nobody else can open it.
+Each message is a length of four bytes, and one of `ControlRequest` or `ControlEvent` as
+MessagePack. The socket is an unnamed pair, so nobody else can open it.
 """
 
 from asyncio import StreamReader
@@ -9,12 +9,18 @@ from asyncio import StreamReader
 from msgspec import Struct
 from msgspec.msgpack import Decoder, Encoder
 
-from hearth.core.ports.voice import Kind, May, MediaSettings, Route, Stream
+from hearth.core.voice.ports import (
+    MediaKind,
+    MediaPermissions,
+    MediaRoute,
+    MediaSettings,
+    PublishedStream,
+)
 
-LONGEST_BYTES = 1 << 20
+MAX_MESSAGE_BYTES = 1 << 20
 """Maximum length of a message. The longest real one answers an offer of 64 KiB."""
 
-HANDED_BYTES = 8 + 4096
+MAX_HANDOVER_BYTES = 8 + 4096
 """Length of the data that accompanies a TCP connection: its number, and the bytes read so far."""
 
 
@@ -39,14 +45,14 @@ class Join(_Message, frozen=True, tag="Join"):
     room_id: int
     user_id: int
     ssrc: int
-    may: May
+    may: MediaPermissions
 
 
 class Allow(_Message, frozen=True, tag="Allow"):
-    """See `MediaPeer.allow`."""
+    """See `MediaPeer.set_permissions`."""
 
     peer: int
-    may: May
+    may: MediaPermissions
 
 
 class Expect(_Message, frozen=True, tag="Expect"):
@@ -74,14 +80,14 @@ class Offer(_Message, frozen=True, tag="Offer"):
 
 
 class Label(_Message, frozen=True, tag="Label"):
-    """See `MediaPeer.label`."""
+    """See `MediaPeer.label_streams`."""
 
     peer: int
-    kinds: dict[str, Kind]
+    kinds: dict[str, MediaKind]
 
 
 class Want(_Message, frozen=True, tag="Want"):
-    """See `MediaPeer.want`."""
+    """See `MediaPeer.set_subscriptions`."""
 
     peer: int
     others: int
@@ -102,7 +108,7 @@ class Check(_Message, frozen=True, tag="Check"):
     peer: int = 0
 
 
-Order = Begin | Join | Allow | Expect | Select | Offer | Label | Want | Leave | Check
+ControlRequest = Begin | Join | Allow | Expect | Select | Offer | Label | Want | Leave | Check
 
 
 # Words of the voice process
@@ -114,44 +120,44 @@ class Answer(_Message, frozen=True, tag="Answer"):
     ask: int
     text: str = ""
     key: bytes = b""
-    routes: tuple[Route, ...] = ()
+    routes: tuple[MediaRoute, ...] = ()
     refused: bool = False
 
 
 class Spoke(_Message, frozen=True, tag="Spoke"):
-    """See `MediaListener.speaking`."""
+    """See `MediaListener.on_speaking`."""
 
     peer: int
     flags: int
 
 
 class Published(_Message, frozen=True, tag="Published"):
-    """See `MediaListener.streams`. If `quiet`, the server only stores it."""
+    """See `MediaListener.on_streams_changed`. If `quiet`, the server only stores it."""
 
     peer: int
-    streams: tuple[Stream, ...]
+    streams: tuple[PublishedStream, ...]
     quiet: bool
 
 
 class Mapped(_Message, frozen=True, tag="Mapped"):
-    """See `MediaListener.mapped`."""
+    """See `MediaListener.on_slot_mapped`."""
 
     peer: int
     mid: str
     user_id: int | None
     ssrc: int
-    kind: Kind
+    kind: MediaKind
 
 
 class Lost(_Message, frozen=True, tag="Lost"):
-    """See `MediaListener.lost`."""
+    """See `MediaListener.on_lost`."""
 
     peer: int
     why: str
 
 
 class Demand(_Message, frozen=True, tag="Demand"):
-    """See `MediaListener.demand`."""
+    """See `MediaListener.on_demand`."""
 
     peer: int
     wanted: dict[int, int]
@@ -173,25 +179,25 @@ class Pulse(_Message, frozen=True, tag="Pulse"):
     drops: int
 
 
-Word = Answer | Spoke | Published | Mapped | Lost | Demand | Parted | Pulse
+ControlEvent = Answer | Spoke | Published | Mapped | Lost | Demand | Parted | Pulse
 
 _encoder = Encoder()
-ORDERS: Decoder[Order] = Decoder(Order)
-WORDS: Decoder[Word] = Decoder(Word)
+REQUEST_DECODER: Decoder[ControlRequest] = Decoder(ControlRequest)
+EVENT_DECODER: Decoder[ControlEvent] = Decoder(ControlEvent)
 
 
-def frame(message: Order | Word) -> bytes:
+def encode_message(message: ControlRequest | ControlEvent) -> bytes:
     """Return a message with its length."""
-    said = _encoder.encode(message)
-    return len(said).to_bytes(4, "big") + said
+    encoded = _encoder.encode(message)
+    return len(encoded).to_bytes(4, "big") + encoded
 
 
-async def whole(reader: StreamReader) -> bytes:
+async def read_message(reader: StreamReader) -> bytes:
     """Return the next message.
 
     Raises EOFError at the end, ConnectionError, and ValueError if the message is too long.
     """
     size = int.from_bytes(await reader.readexactly(4), "big")
-    if size > LONGEST_BYTES:
+    if size > MAX_MESSAGE_BYTES:
         raise ValueError("The message is too long.")
     return await reader.readexactly(size)

@@ -7,60 +7,63 @@ import socket
 from collections.abc import Callable, Sequence
 from typing import cast
 
-from hearth.core.ports.voice import (
-    MODES,
-    Health,
-    May,
-    Media,
+from hearth.core.voice.ports import (
+    ENCRYPTION_MODES,
+    MediaBackend,
+    MediaHealth,
     MediaListener,
     MediaPeer,
+    MediaPermissions,
+    MediaRoute,
     MediaSettings,
-    Route,
 )
-from hearth.edge.lag import Lag
-from hearth.edge.metrics import resident_bytes
 from hearth.sfu.room import Peer
 from hearth.sfu.sfu import Sfu
-from hearth.sfu.udpvoice import UdpVoice
+from hearth.sfu.transport.bot_udp import UdpBotServer
+from hearth.util.loop_lag import LoopLagMonitor
+from hearth.util.metrics import resident_bytes
 
 
-class MediaServer:
+class InProcessMedia:
     """One `Sfu` and the bots of its socket."""
 
     def __init__(self, sfu: Sfu) -> None:
         self.sfu = sfu
-        self.bots = UdpVoice(sfu.udp, sfu.now)
-        self._lag = Lag()
+        self.bots = UdpBotServer(sfu.udp, sfu.now)
+        self._lag = LoopLagMonitor()
 
-    def join(self, room_id: int, user_id: int, may: May) -> MediaPeer:
+    def join(self, room_id: int, user_id: int, permissions: MediaPermissions) -> MediaPeer:
         """See the port."""
-        return self.sfu.join(room_id, user_id, may)
+        return self.sfu.join(room_id, user_id, permissions)
 
-    async def expect(self, peer: MediaPeer, ip: str) -> None:
+    async def expect_bot(self, peer: MediaPeer, ip: str) -> None:
         """See the port."""
         self.bots.expect(cast(Peer, peer), ip)
 
-    async def select(self, peer: MediaPeer, mode: str) -> bytes:
+    async def select_mode(self, peer: MediaPeer, mode: str) -> bytes:
         """See the port."""
-        if mode not in MODES:
+        if mode not in ENCRYPTION_MODES:
             raise ValueError("There is no such mode.")
         return self.bots.select(cast(Peer, peer), mode)
 
-    def stream(self, left: Callable[[], None]) -> asyncio.Protocol | None:
+    def accept_tcp(self, on_close: Callable[[], None]) -> asyncio.Protocol | None:
         """See the port."""
-        return self.sfu.stream(left)
+        return self.sfu.accept_tcp(on_close)
 
-    async def check(self) -> Sequence[Route]:
+    async def probe_routes(self) -> Sequence[MediaRoute]:
         """See the port. The first call loads the WebRTC libraries."""
-        server = await self.sfu.load()
-        name = server.ice.check(self.sfu.now())
-        return [Route(each.protocol, each.host, each.port, *name) for each in server.candidates]
+        server = await self.sfu.load_webrtc()
+        name = server.ice.probe_credentials(self.sfu.now())
+        return [
+            MediaRoute(candidate.protocol, candidate.host, candidate.port, *name)
+            for candidate in server.candidates
+        ]
 
-    def health(self) -> Sequence[Health]:
+    def health(self) -> Sequence[MediaHealth]:
         """See the port. All values except the rooms are those of the whole process."""
         rooms = self.sfu.rooms.values()
         return [
-            Health(
+            MediaHealth(
                 process="main",
                 pid=os.getpid(),
                 port=self.sfu.port,
@@ -79,11 +82,13 @@ class MediaServer:
         self.sfu.close()
 
 
-def open_media(listener: MediaListener, udp: socket.socket, settings: MediaSettings) -> Media:
+def open_media(
+    listener: MediaListener, udp: socket.socket, settings: MediaSettings
+) -> MediaBackend:
     """Return a media server in this process that uses a bound UDP socket."""
     sfu = Sfu(listener)
     configure(sfu, udp, settings)
-    return MediaServer(sfu)
+    return InProcessMedia(sfu)
 
 
 def configure(sfu: Sfu, udp: socket.socket, settings: MediaSettings) -> None:
@@ -94,4 +99,4 @@ def configure(sfu: Sfu, udp: socket.socket, settings: MediaSettings) -> None:
     sfu.hosts = settings.hosts
     sfu.tcp_port = settings.tcp_port
     sfu.name = settings.name
-    sfu.use(udp, settings.host)
+    sfu.attach_socket(udp, settings.host)

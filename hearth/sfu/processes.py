@@ -21,50 +21,57 @@ from typing import cast
 import msgspec
 from msgspec.structs import replace
 
-from hearth.core.ports.voice import (
-    Health,
-    Kind,
-    May,
+from hearth.core.voice.ports import (
+    MediaHealth,
+    MediaKind,
     MediaListener,
     MediaPeer,
+    MediaPermissions,
+    MediaRoute,
     MediaSettings,
-    Route,
-    Stream,
+    PublishedStream,
 )
 from hearth.sfu import control
-from hearth.sfu.tcp_handover import Handover, TakeOver
+from hearth.sfu.transport.tcp_handover import HandoverTarget, TcpHandover
 
 logger = logging.getLogger(__name__)
 
-LONG_S = 10.0
+MIN_UPTIME_S = 10.0
 """A process that ran this long is restarted at once, any other after a pause."""
 
-FIRST_WAIT_S, LONGEST_WAIT_S = 0.25, 10.0
-END_S = 3.0
+MIN_RESTART_DELAY_S, MAX_RESTART_DELAY_S = 0.25, 10.0
+STOP_TIMEOUT_S = 3.0
 """How long a process may take to stop."""
 
-WATCH_S = 1.0
-BEGIN_WATCHES, PATIENT_WATCHES = 60, 15
+WATCHDOG_INTERVAL_S = 1.0
+STARTUP_TIMEOUT_TICKS, HANG_TIMEOUT_TICKS = 60, 15
 """Seconds without a message after which a process is killed: while it starts, and later."""
 
-BEHIND_BYTES = 16 << 20
+MAX_UNSENT_BYTES = 16 << 20
 """Maximum bytes of orders that a process has not read. With more, it is killed."""
 
-GONE = "The connection is closed."
+CLOSED_MESSAGE = "The connection is closed."
 
-_SSRCS = 1 << 32
-_MOST = 1 << 62
+_SSRC_LIMIT = 1 << 32
+_MAX_INT = 1 << 62
 
 
-class FarPeer:
+class RemotePeer:
     """A peer whose room is in another process."""
 
-    def __init__(self, at: "Carrier", number: int, room_id: int, user_id: int, may: May) -> None:
-        self.at = at
+    def __init__(
+        self,
+        process: "MediaProcess",
+        number: int,
+        room_id: int,
+        user_id: int,
+        permissions: MediaPermissions,
+    ) -> None:
+        self.process = process
         self.number = number
         self.closed = False
-        self.told: tuple[Stream, ...] = ()
-        self._may = may
+        self.reported_streams: tuple[PublishedStream, ...] = ()
+        self._permissions = permissions
         self._room_id, self._user_id = room_id, user_id
         self._ssrc = secrets.randbits(31) | 1
 
@@ -86,175 +93,196 @@ class FarPeer:
     @property
     def port(self) -> int:
         """See the port."""
-        return self.at.port
+        return self.process.port
 
     @property
-    def streams(self) -> Sequence[Stream]:
+    def streams(self) -> Sequence[PublishedStream]:
         """See the port. Streams that it may not publish are inactive."""
-        return [each._replace(active=each.active and self._permits(each)) for each in self.told]
+        return [
+            stream._replace(active=stream.active and self._permits(stream))
+            for stream in self.reported_streams
+        ]
 
-    def _permits(self, stream: Stream) -> bool:
+    def _permits(self, stream: PublishedStream) -> bool:
         if stream.kind != "audio":
-            return self._may.video_in
-        return self._may.audio_in if stream.ssrc == self._ssrc else self._may.screen_sound
+            return self._permissions.video_in
+        return (
+            self._permissions.audio_in
+            if stream.ssrc == self._ssrc
+            else self._permissions.screen_sound
+        )
 
-    def allow(self, may: May) -> None:
+    def set_permissions(self, permissions: MediaPermissions) -> None:
         """See the port. The change takes effect when the order arrives."""
-        self._may = may
-        self._order(control.Allow(self.number, may))
+        self._permissions = permissions
+        self._send(control.Allow(self.number, permissions))
 
     def close(self) -> None:
         """See the port."""
-        self._order(control.Leave(self.number))
+        self._send(control.Leave(self.number))
         self.closed = True
-        self.at.peers.pop(self.number, None)
+        self.process.peers.pop(self.number, None)
 
     async def offer(self, sdp: str) -> str:
         """See the port."""
         if self.closed:
-            raise ValueError(GONE)
-        answer = await self.at.ask(lambda ask: control.Offer(self.number, ask, sdp))
-        return answer.text
+            raise ValueError(CLOSED_MESSAGE)
+        response = await self.process.request(
+            lambda request_id: control.Offer(self.number, request_id, sdp)
+        )
+        return response.text
 
-    def label(self, kinds: Mapping[str, Kind]) -> None:
+    def label_streams(self, kinds: Mapping[str, MediaKind]) -> None:
         """See the port."""
-        self._order(control.Label(self.number, dict(kinds)))
+        self._send(control.Label(self.number, dict(kinds)))
 
-    def want(self, others: int, wanted: Mapping[int, int], pixels: Mapping[int, int]) -> None:
+    def set_subscriptions(
+        self, others: int, wanted: Mapping[int, int], pixels: Mapping[int, int]
+    ) -> None:
         """See the port. Numbers that cannot be an SSRC are left out."""
-        self._order(
-            control.Want(self.number, _bounded(others), _of_streams(wanted), _of_streams(pixels))
+        self._send(
+            control.Want(self.number, _clamp(others), _valid_ssrcs(wanted), _valid_ssrcs(pixels))
         )
 
-    def _order(self, order: control.Order) -> None:
+    def _send(self, request: control.ControlRequest) -> None:
         if not self.closed:
-            self.at.send(order)
+            self.process.send(request)
 
 
-def _bounded(number: int) -> int:
-    return max(-_MOST, min(number, _MOST))
+def _clamp(number: int) -> int:
+    return max(-_MAX_INT, min(number, _MAX_INT))
 
 
-def _of_streams(numbers: Mapping[int, int]) -> dict[int, int]:
-    return {ssrc: _bounded(each) for ssrc, each in numbers.items() if 0 <= ssrc < _SSRCS}
+def _valid_ssrcs(numbers: Mapping[int, int]) -> dict[int, int]:
+    return {ssrc: _clamp(each) for ssrc, each in numbers.items() if 0 <= ssrc < _SSRC_LIMIT}
 
 
-class Carrier:
+class MediaProcess:
     """One voice process, with all its restarts."""
 
     def __init__(
         self, index: int, udp: socket.socket, begin: control.Begin, listener: MediaListener
     ):
         self.index = index
-        self.peers: dict[int, FarPeer] = {}
+        self.peers: dict[int, RemotePeer] = {}
         self.pid = 0
         self.restarts = 0
-        self.pulse = control.Pulse(0, 0, 0.0, 0, 0)
+        self.stats = control.Pulse(0, 0, 0.0, 0, 0)
         self.port: int = udp.getsockname()[1]
         """The UDP port."""
         self._udp = udp
         self._begin = begin
         self._listener = listener
         self._loop = asyncio.get_running_loop()
-        self._asked: dict[int, asyncio.Future[control.Answer]] = {}
-        self._asks = count(1)
-        self._handed: dict[int, Callable[[], None]] = {}
-        self._hands = count(1)
-        self._hand: socket.socket | None = None
+        self._pending: dict[int, asyncio.Future[control.Answer]] = {}
+        self._request_ids = count(1)
+        self._handed_over: dict[int, Callable[[], None]] = {}
+        self._handover_ids = count(1)
+        self._handover_socket: socket.socket | None = None
         self._writer: asyncio.StreamWriter | None = None
         self._waiting: list[bytes] = []
         """Orders for a process that is still starting."""
-        self._silent = 0
-        self._patience = BEGIN_WATCHES
+        self._silent_ticks = 0
+        self._timeout_ticks = STARTUP_TIMEOUT_TICKS
         self._kill: Callable[[], None] = lambda: None
         self._running: asyncio.Task[None] | None = None
         self._closing = False
 
     # Orders
 
-    def send(self, order: control.Order) -> None:
+    def send(self, request: control.ControlRequest) -> None:
         """Send an order, and start the process if necessary. Raises UnicodeEncodeError."""
         if self._closing:
             return
-        data = control.frame(order)
+        data = control.encode_message(request)
         if self._running is None:
             self._running = self._loop.create_task(self._run(), name=f"voice-{self.index}")
         if self._writer is None:
             self._waiting.append(data)
-        elif not self._writer.is_closing():  # Otherwise `_fall` follows, and tells the peers.
+        elif not self._writer.is_closing():  # Otherwise `_on_exit` follows, and tells the peers.
             self._writer.write(data)
 
-    async def ask(self, order: Callable[[int], control.Order]) -> control.Answer:
+    async def request(self, request: Callable[[int], control.ControlRequest]) -> control.Answer:
         """Send an order and return its answer. Raises ValueError with one sentence."""
-        number = next(self._asks)
-        answer: asyncio.Future[control.Answer] = self._loop.create_future()
-        self._asked[number] = answer
+        number = next(self._request_ids)
+        response: asyncio.Future[control.Answer] = self._loop.create_future()
+        self._pending[number] = response
         try:
-            self.send(order(number))
-            return await answer
+            self.send(request(number))
+            return await response
         except UnicodeEncodeError:
             raise ValueError("The offer is no text.") from None
         finally:
-            self._asked.pop(number, None)
+            self._pending.pop(number, None)
 
-    def take(self, descriptor: int, data: bytes, left: Callable[[], None]) -> bool:
-        """Hand a TCP connection over, and return whether that worked. `left` is called when it
+    def hand_over(self, descriptor: int, data: bytes, on_close: Callable[[], None]) -> bool:
+        """Hand a TCP connection over, and return whether that worked. `on_close` is called when it
         ends."""
-        if self._hand is None:
+        if self._handover_socket is None:
             return False
-        number = next(self._hands)
+        number = next(self._handover_ids)
         try:
-            socket.send_fds(self._hand, [number.to_bytes(8, "big"), data], [descriptor])
+            socket.send_fds(self._handover_socket, [number.to_bytes(8, "big"), data], [descriptor])
         except OSError as error:  # It has many to take already, or is just ending.
             logger.info("connection not handed over process=%d reason=%s", self.index, error)
             return False
-        self._handed[number] = left
+        self._handed_over[number] = on_close
         return True
 
     # Start and end
 
     async def _run(self) -> None:
-        wait = FIRST_WAIT_S
+        wait = MIN_RESTART_DELAY_S
         while not self._closing:
-            began = self._loop.time()
+            started_at = self._loop.time()
             try:
-                await self._live()
+                await self._run_once()
             except OSError as error:
                 logger.error("voice process did not start process=%d reason=%s", self.index, error)
             except Exception:
                 logger.exception("voice process failed process=%d", self.index)
-            self._fall()
+            self._on_exit()
             if self._closing:
                 return
-            if self._loop.time() - began >= LONG_S:
-                wait = FIRST_WAIT_S
+            if self._loop.time() - started_at >= MIN_UPTIME_S:
+                wait = MIN_RESTART_DELAY_S
             else:
                 await asyncio.sleep(wait)
-                wait = min(2 * wait, LONGEST_WAIT_S)
+                wait = min(2 * wait, MAX_RESTART_DELAY_S)
             self.restarts += 1
 
-    async def _live(self) -> None:
+    async def _run_once(self) -> None:
         """Start a process and read its messages until it ends."""
         with ExitStack() as stack:
-            talk, far_talk = socket.socketpair()
-            hand, far_hand = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
-            for each in (talk, far_talk, hand, far_hand):
+            control_socket, child_control = socket.socketpair()
+            handover_socket, child_handover = socket.socketpair(
+                socket.AF_UNIX, socket.SOCK_SEQPACKET
+            )
+            for each in (control_socket, child_control, handover_socket, child_handover):
                 stack.callback(each.close)
                 each.setblocking(False)
-            far = far_talk.fileno(), self._udp.fileno(), far_hand.fileno()
-            words = [sys.executable, "-m", "hearth.sfu.worker", *map(str, far), str(os.getpid())]
+            child_fds = child_control.fileno(), self._udp.fileno(), child_handover.fileno()
+            argv = [
+                sys.executable,
+                "-m",
+                "hearth.sfu.worker",
+                *map(str, child_fds),
+                str(os.getpid()),
+            ]
             process = await asyncio.create_subprocess_exec(
-                *words, stdin=DEVNULL, stdout=DEVNULL, pass_fds=far
+                *argv, stdin=DEVNULL, stdout=DEVNULL, pass_fds=child_fds
             )
-            far_talk.close()
-            far_hand.close()
+            child_control.close()
+            child_handover.close()
             try:
-                reader, writer = await asyncio.open_connection(sock=talk)
-                self._begun(process, writer, hand)
-                watching = self._loop.create_task(self._watch(writer))
+                reader, writer = await asyncio.open_connection(sock=control_socket)
+                self._on_started(process, writer, handover_socket)
+                watching = self._loop.create_task(self._watchdog(writer))
                 try:
                     while True:
-                        self._hear(control.WORDS.decode(await control.whole(reader)))
+                        self._handle_event(
+                            control.EVENT_DECODER.decode(await control.read_message(reader))
+                        )
                 except (EOFError, ConnectionError):
                     pass
                 except (msgspec.DecodeError, ValueError):
@@ -263,55 +291,57 @@ class Carrier:
                     watching.cancel()
                     writer.transport.abort()
             finally:
-                asked = self._closing and self._writer is not None
-                code = await _end(process, END_S if asked else 0.0)
+                is_graceful = self._closing and self._writer is not None
+                code = await _wait_or_kill(process, STOP_TIMEOUT_S if is_graceful else 0.0)
                 if not self._closing:
                     logger.error("voice process ended process=%d code=%d", self.index, code)
 
-    def _begun(self, process: Process, writer: asyncio.StreamWriter, hand: socket.socket) -> None:
+    def _on_started(
+        self, process: Process, writer: asyncio.StreamWriter, handover_socket: socket.socket
+    ) -> None:
         self.pid = process.pid
         self._kill = process.kill
-        self._hand = hand
-        self._silent, self._patience = 0, BEGIN_WATCHES
+        self._handover_socket = handover_socket
+        self._silent_ticks, self._timeout_ticks = 0, STARTUP_TIMEOUT_TICKS
         self._writer = writer
-        writer.write(control.frame(self._begin) + b"".join(self._waiting))
+        writer.write(control.encode_message(self._begin) + b"".join(self._waiting))
         self._waiting.clear()
         if self._closing:
             writer.write_eof()
         logger.info("voice process started process=%d pid=%d", self.index, process.pid)
 
-    async def _watch(self, writer: asyncio.StreamWriter) -> None:
+    async def _watchdog(self, writer: asyncio.StreamWriter) -> None:
         """Kill a process that has become silent.
 
         Turns of this event loop are counted, not seconds. If this process was suspended itself, it
         does not blame the other one.
         """
         while True:
-            await asyncio.sleep(WATCH_S)
-            self._silent += 1
-            behind = writer.transport.get_write_buffer_size() > BEHIND_BYTES
-            if self._silent > self._patience or behind:
+            await asyncio.sleep(WATCHDOG_INTERVAL_S)
+            self._silent_ticks += 1
+            behind = writer.transport.get_write_buffer_size() > MAX_UNSENT_BYTES
+            if self._silent_ticks > self._timeout_ticks or behind:
                 logger.error("voice process is stuck process=%d behind=%d", self.index, behind)
                 self._kill()
                 return
 
-    def _fall(self) -> None:
+    def _on_exit(self) -> None:
         """Release everything that belonged to a process that ended, and tell the peers."""
         self.pid = 0
-        self.pulse = control.Pulse(0, 0, 0.0, 0, 0)
-        self._writer = self._hand = None
+        self.stats = control.Pulse(0, 0, 0.0, 0, 0)
+        self._writer = self._handover_socket = None
         self._waiting.clear()
         peers, self.peers = list(self.peers.values()), {}
         for peer in peers:
             peer.closed = True
-        for left in self._handed.values():
-            left()
-        self._handed.clear()
+        for on_close in self._handed_over.values():
+            on_close()
+        self._handed_over.clear()
         for peer in peers:
-            self._tell(partial(self._listener.crashed, peer))
-        for answer in self._asked.values():
-            if not answer.done():
-                answer.set_exception(ValueError(GONE))
+            self._call_safely(partial(self._listener.on_crashed, peer))
+        for response in self._pending.values():
+            if not response.done():
+                response.set_exception(ValueError(CLOSED_MESSAGE))
 
     async def close(self) -> None:
         """Stop the process and accept no more orders."""
@@ -322,7 +352,7 @@ class Carrier:
                 running.cancel()
             else:
                 writer.write_eof()
-            _, late = await asyncio.wait([running], timeout=END_S)
+            _, late = await asyncio.wait([running], timeout=STOP_TIMEOUT_S)
             if late:
                 self._kill()
                 await asyncio.wait(late)
@@ -330,55 +360,55 @@ class Carrier:
 
     # Messages of the process
 
-    def _hear(self, word: control.Word) -> None:
-        self._silent = 0
-        if isinstance(word, control.Pulse):
-            self.pulse, self._patience = word, PATIENT_WATCHES
-        elif isinstance(word, control.Answer):
-            answer = self._asked.get(word.ask)
-            if answer is None or answer.done():
+    def _handle_event(self, event: control.ControlEvent) -> None:
+        self._silent_ticks = 0
+        if isinstance(event, control.Pulse):
+            self.stats, self._timeout_ticks = event, HANG_TIMEOUT_TICKS
+        elif isinstance(event, control.Answer):
+            response = self._pending.get(event.ask)
+            if response is None or response.done():
                 return
-            if word.refused:
-                answer.set_exception(ValueError(word.text))
+            if event.refused:
+                response.set_exception(ValueError(event.text))
             else:
-                answer.set_result(word)
-        elif isinstance(word, control.Parted):
-            left = self._handed.pop(word.connection, None)
-            if left is not None:
-                left()
-        elif (peer := self.peers.get(word.peer)) is not None:
-            self._tell(partial(self._told, peer, word))
+                response.set_result(event)
+        elif isinstance(event, control.Parted):
+            on_close = self._handed_over.pop(event.connection, None)
+            if on_close is not None:
+                on_close()
+        elif (peer := self.peers.get(event.peer)) is not None:
+            self._call_safely(partial(self._notify_listener, peer, event))
 
-    def _told(
+    def _notify_listener(
         self,
-        peer: FarPeer,
-        word: control.Spoke | control.Published | control.Mapped | control.Lost | control.Demand,
+        peer: RemotePeer,
+        event: control.Spoke | control.Published | control.Mapped | control.Lost | control.Demand,
     ) -> None:
         listener = self._listener
-        if isinstance(word, control.Spoke):
-            listener.speaking(peer, word.flags)
-        elif isinstance(word, control.Published):
-            peer.told = word.streams
-            if not word.quiet:
-                listener.streams(peer)
-        elif isinstance(word, control.Mapped):
-            listener.mapped(peer, word.mid, word.user_id, word.ssrc, word.kind)
-        elif isinstance(word, control.Lost):
-            listener.lost(peer, word.why)
+        if isinstance(event, control.Spoke):
+            listener.on_speaking(peer, event.flags)
+        elif isinstance(event, control.Published):
+            peer.reported_streams = event.streams
+            if not event.quiet:
+                listener.on_streams_changed(peer)
+        elif isinstance(event, control.Mapped):
+            listener.on_slot_mapped(peer, event.mid, event.user_id, event.ssrc, event.kind)
+        elif isinstance(event, control.Lost):
+            listener.on_lost(peer, event.why)
         else:
-            listener.demand(peer, word.wanted)
+            listener.on_demand(peer, event.wanted)
 
-    def _tell(self, tell: Callable[[], None]) -> None:
+    def _call_safely(self, callback: Callable[[], None]) -> None:
         try:
-            tell()
+            callback()
         except Exception:
             logger.exception("voice event failed process=%d", self.index)
 
 
-async def _end(process: Process, patience_s: float) -> int:
+async def _wait_or_kill(process: Process, timeout_s: float) -> int:
     """Wait for a process to end, or kill it. Return its exit code."""
     try:
-        async with asyncio.timeout(patience_s):
+        async with asyncio.timeout(timeout_s):
             return await process.wait()
     except TimeoutError:
         with suppress(ProcessLookupError):
@@ -386,7 +416,7 @@ async def _end(process: Process, patience_s: float) -> int:
         return await process.wait()
 
 
-class Processes:
+class MediaProcessPool:
     """`Media` with one process for each socket. Each gets an equal share of the upload limit."""
 
     def __init__(
@@ -394,82 +424,88 @@ class Processes:
     ) -> None:
         level = logging.getLogger("hearth").getEffectiveLevel()
         share = -(-settings.upload_kbps // len(udp))
-        self._carriers: list[Carrier] = []
+        self._processes: list[MediaProcess] = []
         for index, sock in enumerate(udp):
-            told = replace(settings, name=_name(index), upload_kbps=share)
-            self._carriers.append(Carrier(index, sock, control.Begin(told, level), listener))
+            process_settings = replace(settings, name=_ufrag_prefix(index), upload_kbps=share)
+            self._processes.append(
+                MediaProcess(index, sock, control.Begin(process_settings, level), listener)
+            )
         self._numbers = count(1)
 
-    def join(self, room_id: int, user_id: int, may: May) -> MediaPeer:
+    def join(self, room_id: int, user_id: int, permissions: MediaPermissions) -> MediaPeer:
         """See the port. The channel's ID decides on the process."""
-        at = self._carriers[zlib.crc32(room_id.to_bytes(8, "big")) % len(self._carriers)]
-        peer = FarPeer(at, next(self._numbers), room_id, user_id, may)
-        at.peers[peer.number] = peer
-        at.send(control.Join(peer.number, room_id, user_id, peer.ssrc, may))
+        process = self._processes[zlib.crc32(room_id.to_bytes(8, "big")) % len(self._processes)]
+        peer = RemotePeer(process, next(self._numbers), room_id, user_id, permissions)
+        process.peers[peer.number] = peer
+        process.send(control.Join(peer.number, room_id, user_id, peer.ssrc, permissions))
         return peer
 
-    async def expect(self, peer: MediaPeer, ip: str) -> None:
+    async def expect_bot(self, peer: MediaPeer, ip: str) -> None:
         """See the port. Waiting for the answer ensures that the order arrives before the bot's
         request."""
-        far = cast(FarPeer, peer)
-        if far.closed:
-            raise ValueError(GONE)
-        await far.at.ask(lambda ask: control.Expect(far.number, ask, ip))
+        remote = cast(RemotePeer, peer)
+        if remote.closed:
+            raise ValueError(CLOSED_MESSAGE)
+        await remote.process.request(
+            lambda request_id: control.Expect(remote.number, request_id, ip)
+        )
 
-    async def select(self, peer: MediaPeer, mode: str) -> bytes:
+    async def select_mode(self, peer: MediaPeer, mode: str) -> bytes:
         """See the port."""
-        far = cast(FarPeer, peer)
-        if far.closed:
-            raise ValueError(GONE)
-        answer = await far.at.ask(lambda ask: control.Select(far.number, ask, mode))
-        return answer.key
+        remote = cast(RemotePeer, peer)
+        if remote.closed:
+            raise ValueError(CLOSED_MESSAGE)
+        response = await remote.process.request(
+            lambda request_id: control.Select(remote.number, request_id, mode)
+        )
+        return response.key
 
-    def stream(self, left: Callable[[], None]) -> asyncio.Protocol | None:
+    def accept_tcp(self, on_close: Callable[[], None]) -> asyncio.Protocol | None:
         """See the port. The first frame decides on the process."""
-        if not any(each.pid for each in self._carriers):
+        if not any(process.pid for process in self._processes):
             return None
 
-        def find(ufrag: str) -> TakeOver | None:
-            for each in self._carriers:
-                if ufrag.startswith(_name(each.index)):
-                    return lambda descriptor, data: each.take(descriptor, data, left)
+        def find(ufrag: str) -> HandoverTarget | None:
+            for process in self._processes:
+                if ufrag.startswith(_ufrag_prefix(process.index)):
+                    return lambda descriptor, data: process.hand_over(descriptor, data, on_close)
             return None
 
-        return Handover(find, left)
+        return TcpHandover(find, on_close)
 
-    async def check(self) -> Sequence[Route]:
+    async def probe_routes(self) -> Sequence[MediaRoute]:
         """See the port. All processes are started. Those that do not answer have no routes."""
-        asked = [each.ask(control.Check) for each in self._carriers]
-        answers = await asyncio.gather(*asked, return_exceptions=True)
+        pending = [process.request(control.Check) for process in self._processes]
+        responses = await asyncio.gather(*pending, return_exceptions=True)
         return [
             route
-            for answer in answers
-            if isinstance(answer, control.Answer)
-            for route in answer.routes
+            for response in responses
+            if isinstance(response, control.Answer)
+            for route in response.routes
         ]
 
-    def health(self) -> Sequence[Health]:
+    def health(self) -> Sequence[MediaHealth]:
         """See the port."""
         return [
-            Health(
-                process=str(each.index),
-                pid=each.pid,
-                port=each.port,
-                rooms=each.pulse.rooms,
-                peers=each.pulse.peers,
-                lag_s=each.pulse.lag_s,
-                resident_bytes=each.pulse.resident_bytes,
-                drops=each.pulse.drops,
-                restarts=each.restarts,
+            MediaHealth(
+                process=str(process.index),
+                pid=process.pid,
+                port=process.port,
+                rooms=process.stats.rooms,
+                peers=process.stats.peers,
+                lag_s=process.stats.lag_s,
+                resident_bytes=process.stats.resident_bytes,
+                drops=process.stats.drops,
+                restarts=process.restarts,
             )
-            for each in self._carriers
+            for process in self._processes
         ]
 
     async def close(self) -> None:
         """See the port."""
-        await asyncio.gather(*(each.close() for each in self._carriers))
+        await asyncio.gather(*(process.close() for process in self._processes))
 
 
-def _name(index: int) -> str:
+def _ufrag_prefix(index: int) -> str:
     """Return the prefix of the ICE usernames of a process."""
     return f"{index:02x}"

@@ -1,20 +1,20 @@
 """Statistics of one received stream: losses, jitter, and the packets to ask for again."""
 
-from hearth.sfu.rtcp import Received
-from hearth.sfu.rtp import SEQUENCES
+from hearth.sfu.rtcp import ReportBlock
+from hearth.sfu.rtp import SEQUENCE_MODULUS
 
-MISSING = 256
+MAX_MISSING = 256
 """Maximum sequence numbers that are waited for. After a larger gap, counting starts again."""
 
-_TRIES = 6
-_REORDERED = 2
+_MAX_NACKS = 6
+_REORDER_THRESHOLD = 2
 """A packet is asked for after this many later ones. Before that it may only be late."""
 
-_AGAIN_S = 0.06
-_GIVE_UP_S = 1.0
+_NACK_INTERVAL_S = 0.06
+_NACK_TIMEOUT_S = 1.0
 
 
-class Reception:
+class ReceiveStats:
     """The statistics of one SSRC. Pure."""
 
     def __init__(self, ssrc: int, clock: int, sequence: int) -> None:
@@ -24,8 +24,8 @@ class Reception:
         self.highest = sequence
         """The newest sequence number. Its upper bits count how often the numbers wrapped."""
         self.packets = 0
-        self._told_expected = 0
-        self._told_packets = 0
+        self._reported_expected = 0
+        self._reported_packets = 0
         self._jitter = 0.0
         self._transit: float | None = None
         self._sr: tuple[int, float] | None = None
@@ -36,60 +36,60 @@ class Reception:
     def count(self, sequence: int, timestamp: int, now: float) -> bool:
         """Count a packet, and return whether it is the newest."""
         self.packets += 1
-        ahead = (sequence - self.highest) % SEQUENCES
+        ahead = (sequence - self.highest) % SEQUENCE_MODULUS
         transit = now * self._clock - timestamp
         if self._transit is not None:
             change = abs(transit - self._transit)
             if change < 10 * self._clock:
                 self._jitter += (change - self._jitter) / 16
         self._transit = transit
-        if ahead >= SEQUENCES // 2:
-            self._missing.pop(self.highest - (SEQUENCES - ahead), None)
+        if ahead >= SEQUENCE_MODULUS // 2:
+            self._missing.pop(self.highest - (SEQUENCE_MODULUS - ahead), None)
             return False
-        if ahead > MISSING:
+        if ahead > MAX_MISSING:
             self._missing.clear()
             self._first += ahead - 1
         else:
-            for gone in range(self.highest + 1, self.highest + ahead):
-                self._missing[gone] = (now, now, 0)
-            while len(self._missing) > MISSING:
+            for lost in range(self.highest + 1, self.highest + ahead):
+                self._missing[lost] = (now, now, 0)
+            while len(self._missing) > MAX_MISSING:
                 del self._missing[next(iter(self._missing))]
         self.highest += ahead
         return ahead > 0 or self.packets == 1
 
-    def wanted(self, now: float) -> list[int]:
+    def due_nacks(self, now: float) -> list[int]:
         """Return the sequence numbers to ask for now."""
         if not self._missing:
             return []
-        asked: list[int] = []
+        nacks: list[int] = []
         for number, (since, due, tries) in list(self._missing.items()):
-            if tries >= _TRIES or now - since > _GIVE_UP_S:
+            if tries >= _MAX_NACKS or now - since > _NACK_TIMEOUT_S:
                 del self._missing[number]
-            elif due <= now and (self.highest - number >= _REORDERED or now - since > 0.02):
-                self._missing[number] = (since, now + _AGAIN_S, tries + 1)
-                asked.append(number % SEQUENCES)
-        return asked
+            elif due <= now and (self.highest - number >= _REORDER_THRESHOLD or now - since > 0.02):
+                self._missing[number] = (since, now + _NACK_INTERVAL_S, tries + 1)
+                nacks.append(number % SEQUENCE_MODULUS)
+        return nacks
 
-    def misses(self, sequence: int) -> bool:
+    def is_missing(self, sequence: int) -> bool:
         """Return whether a packet is missing."""
-        behind = (self.highest - sequence) % SEQUENCES
-        return behind < SEQUENCES // 2 and self.highest - behind in self._missing
+        behind = (self.highest - sequence) % SEQUENCE_MODULUS
+        return behind < SEQUENCE_MODULUS // 2 and self.highest - behind in self._missing
 
-    def told(self, ntp: int, now: float) -> None:
+    def on_sender_report(self, ntp: int, now: float) -> None:
         """Note a report of the publisher."""
         self._sr = (ntp >> 16 & 0xFFFFFFFF, now)
 
-    def report(self, now: float) -> Received:
+    def report(self, now: float) -> ReportBlock:
         """Return the statistics for a receiver report."""
         expected = self.highest - self._first + 1
-        since, came = expected - self._told_expected, self.packets - self._told_packets
-        self._told_expected, self._told_packets = expected, self.packets
-        lost = max(0, since - came)
+        since, received = expected - self._reported_expected, self.packets - self._reported_packets
+        self._reported_expected, self._reported_packets = expected, self.packets
+        lost = max(0, since - received)
         last_sr, delay = 0, 0
         if self._sr is not None:
             last_sr = self._sr[0]
             delay = min(int((now - self._sr[1]) * 65536), 0xFFFFFFFF)
-        return Received(
+        return ReportBlock(
             self.ssrc,
             min(255, 256 * lost // since) if since > 0 else 0,
             expected - self.packets,

@@ -6,23 +6,30 @@ import asyncio
 from collections.abc import Mapping, Sequence
 from typing import Protocol
 
-from hearth.core.ports.voice import MICROPHONE, PRIORITY, Kind, May, MediaListener, Stream
-from hearth.sfu.assign import assign_audio, assign_video, demands, published
-from hearth.sfu.bwe import Bandwidth
+from hearth.core.voice.ports import (
+    MICROPHONE,
+    PRIORITY,
+    MediaKind,
+    MediaListener,
+    MediaPermissions,
+    PublishedStream,
+)
+from hearth.sfu.assign import active_tracks, assign_audio, assign_video, changed_demands
+from hearth.sfu.audio import AudioTrack, BotTransport
+from hearth.sfu.bandwidth import BandwidthEstimator
 from hearth.sfu.routing import routing_input
-from hearth.sfu.slot import Slot
-from hearth.sfu.speakers import Voice, loudest
-from hearth.sfu.track import AudioTrack, BotTransport
+from hearth.sfu.slot import ReceiveSlot
+from hearth.sfu.speakers import VoiceActivity, select_loudest
 from hearth.sfu.video import VideoSlot, VideoTrack
 
-LOOK_S = 1.0
+ESTIMATE_INTERVAL_S = 1.0
 """How often bandwidths are estimated."""
 
 SILENCE = 127
 """The level of silence, in -dBov."""
 
 
-class Server(Protocol):
+class RoomHost(Protocol):
     """The media server, as rooms and peers use it (`hearth.sfu.sfu`)."""
 
     listener: MediaListener
@@ -38,19 +45,19 @@ class Server(Protocol):
         """Return monotonic seconds."""
         ...
 
-    def left(self, room: Room) -> None:
+    def on_peer_left(self, room: Room) -> None:
         """A peer left a room."""
         ...
 
-    async def connect(self, peer: Peer) -> WebRtc:
+    async def connect(self, peer: Peer) -> PeerConnection:
         """Return a new WebRTC connection for a peer."""
         ...
 
 
-class WebRtc(Protocol):
-    """A WebRTC connection, as rooms use it (`hearth.sfu.webrtc_transport`)."""
+class PeerConnection(Protocol):
+    """A WebRTC connection, as rooms use it (`hearth.sfu.transport.webrtc`)."""
 
-    slots: dict[str, Slot]
+    slots: dict[str, ReceiveSlot]
     """MID → the slot in that section of the browser's offer."""
     tracks: dict[str, AudioTrack | VideoTrack]
     """MID → the track that the browser publishes in that section."""
@@ -71,119 +78,123 @@ class WebRtc(Protocol):
 class Room:
     """The peers of one channel."""
 
-    def __init__(self, sfu: Server, id: int) -> None:
+    def __init__(self, sfu: RoomHost, id: int) -> None:
         self.sfu = sfu
         self.id = id
         self.peers: list[Peer] = []
         self._audible: set[Peer] = set()
-        self._settling: asyncio.Handle | None = None
-        self._looked_at = 0.0
+        self._assign_handle: asyncio.Handle | None = None
+        self._estimated_at = 0.0
 
-    def changed(self) -> None:
+    def invalidate_routes(self) -> None:
         """Invalidate all receiver lists now, and assign slots again soon."""
         for peer in self.peers:
             for track in peer.tracks():
                 track.changed = True
-        self.settle_soon()
+        self.schedule_assignment()
 
-    def settle_soon(self) -> None:
+    def schedule_assignment(self) -> None:
         """Assign slots again after the current work. Unchanged slots keep their packets."""
-        if self._settling is None:
-            self._settling = asyncio.get_running_loop().call_soon(self.settle)
+        if self._assign_handle is None:
+            self._assign_handle = asyncio.get_running_loop().call_soon(self.assign_slots)
 
-    def settle(self) -> None:
+    def assign_slots(self) -> None:
         """Assign tracks to the slots of all viewers."""
-        if self._settling is not None:
-            self._settling.cancel()
-            self._settling = None
+        if self._assign_handle is not None:
+            self._assign_handle.cancel()
+            self._assign_handle = None
         now = self.sfu.now()
-        heard, shown = published(track for peer in self.peers for track in peer.tracks())
+        audio, video = active_tracks(track for peer in self.peers for track in peer.tracks())
         viewers = [(peer, peer.webrtc) for peer in self.peers if peer.webrtc is not None]
         for viewer, webrtc in viewers:
-            sounds = [slot for slot in webrtc.slots.values() if slot.kind == "audio"]
-            pictures = [slot for slot in webrtc.slots.values() if isinstance(slot, VideoSlot)]
-            assign_audio(viewer, sounds, heard, self.connect)
-            assign_video(viewer, pictures, shown, self.connect, now)
+            audio_slots = [slot for slot in webrtc.slots.values() if slot.kind == "audio"]
+            video_slots = [slot for slot in webrtc.slots.values() if isinstance(slot, VideoSlot)]
+            assign_audio(viewer, audio_slots, audio, self.connect)
+            assign_video(viewer, video_slots, video, self.connect, now)
         peers = [peer for peer, _ in viewers]
         for peer, webrtc in viewers:
-            wanted = demands(webrtc.tracks.values(), peers)
+            wanted = changed_demands(webrtc.tracks.values(), peers)
             if wanted:
-                self.sfu.listener.demand(peer, wanted)
+                self.sfu.listener.on_demand(peer, wanted)
 
-    def connect(self, slot: Slot, track: AudioTrack | VideoTrack | None) -> None:
+    def connect(self, slot: ReceiveSlot, track: AudioTrack | VideoTrack | None) -> None:
         """Let a slot receive another track, or none, and tell the viewer."""
         listener, viewer = self.sfu.listener, slot.viewer.peer
         before, slot.track = slot.track, None
         if isinstance(before, AudioTrack | VideoTrack):
             before.drop(slot)
-            listener.mapped(viewer, slot.mid, None, before.ssrc, before.kind)
+            listener.on_slot_mapped(viewer, slot.mid, None, before.ssrc, before.kind)
         if track is None:
             return
         slot.track = track
         track.add(slot)
-        listener.mapped(viewer, slot.mid, track.publisher.user_id, track.ssrc, track.kind)
+        listener.on_slot_mapped(viewer, slot.mid, track.publisher.user_id, track.ssrc, track.kind)
 
     def tick(self, now: float) -> None:
         """Do what is due. Called every `TICK_S`."""
         for peer in list(self.peers):
             peer.tick(now)
         self._choose_speakers(now)
-        due = now - self._looked_at >= LOOK_S
+        due = now - self._estimated_at >= ESTIMATE_INTERVAL_S
         if due:
-            self._looked_at = now
-        looked = [peer for peer in self.peers if due or peer.bandwidth.alarmed]
-        for peer in looked:
-            peer.bandwidth.look(now)
-        if any(peer.webrtc is not None and peer.webrtc.slots for peer in looked):
-            self.settle()
+            self._estimated_at = now
+        updated = [peer for peer in self.peers if due or peer.bandwidth.needs_update]
+        for peer in updated:
+            peer.bandwidth.update(now)
+        if any(peer.webrtc is not None and peer.webrtc.slots for peer in updated):
+            self.assign_slots()
 
     def _choose_speakers(self, now: float) -> None:
         """Find out who speaks, and in large rooms who is loud enough to be heard."""
         for peer in self.peers:
             microphone = peer.microphone
             peak, microphone.peak = microphone.peak, SILENCE
-            changed = peer.voice.look(peak if peer.may.audio_in else SILENCE, now)
+            changed = peer.voice.update(peak if peer.permissions.audio_in else SILENCE, now)
             if changed and peer.bot is None:
-                peer.tell_speaking()
-        publishers = [peer for peer in self.peers if peer.microphone.active and peer.may.audio_in]
+                peer.notify_speaking()
+        publishers = [
+            peer for peer in self.peers if peer.microphone.active and peer.permissions.audio_in
+        ]
         if len(publishers) > self.sfu.loudest:
             pairs = [(peer, peer.voice) for peer in publishers]
-            audible = loudest(pairs, self.sfu.loudest, self._audible)
+            audible = select_loudest(pairs, self.sfu.loudest, self._audible)
         else:
             audible = set(publishers)
         if audible != self._audible:
             for peer in publishers:
-                heard = peer in audible
-                if heard != peer.microphone.audible:
-                    peer.microphone.audible = heard
-                    peer.microphone.silence()
+                is_audible = peer in audible
+                if is_audible != peer.microphone.audible:
+                    peer.microphone.audible = is_audible
+                    peer.microphone.reset_receivers()
             self._audible = audible
-            self.settle_soon()
+            self.schedule_assignment()
 
 
 class Peer:
     """One connection of one user to one room: a browser by WebRTC, or a bot by Discord's UDP."""
 
-    may: May = routing_input()
+    permissions: MediaPermissions = routing_input()
     bot: BotTransport | None = routing_input()
 
-    def __init__(self, sfu: Server, room: Room, user_id: int, may: May, ssrc: int) -> None:
+    def __init__(
+        self, sfu: RoomHost, room: Room, user_id: int, permissions: MediaPermissions, ssrc: int
+    ) -> None:
         self.sfu = sfu
         self.room = room
         self._user_id = user_id
         self._ssrc = ssrc
-        self.may = may
+        self.permissions = permissions
         self.bot = None
-        self.webrtc: WebRtc | None = None
+        self.webrtc: PeerConnection | None = None
         self.microphone = AudioTrack(self, ssrc, "")
-        self.voice = Voice()
-        self.bandwidth = Bandwidth()
+        self.voice = VoiceActivity()
+        self.bandwidth = BandwidthEstimator()
         self.cap = sfu.viewer_bits
         """Maximum bits/s of video that it is sent."""
-        self.appetite = 0.0
+        self.ideal_bitrate = 0.0
         """bits/s of video that it would get without any limit."""
         self.closed = False
-        self.others = 100
+        self.default_quality = 100
         self.wanted: Mapping[int, int] = {}
         self.pixels: Mapping[int, int] = {}
 
@@ -217,36 +228,40 @@ class Peer:
         return found
 
     @property
-    def streams(self) -> Sequence[Stream]:
+    def streams(self) -> Sequence[PublishedStream]:
         """The streams that it publishes now, as the room knows them."""
         now = self.sfu.now()
-        said: list[Stream] = []
+        streams: list[PublishedStream] = []
         for track in self.tracks():
-            may = track.allowed if isinstance(track, AudioTrack) else self.may.video_in
+            allowed = track.allowed if isinstance(track, AudioTrack) else self.permissions.video_in
             layers: tuple[str, ...] = ()
             if isinstance(track, VideoTrack):
-                layers = tuple(each.rid for each in track.layers if each.rid and each.running(now))
-            said.append(Stream(track.kind, track.ssrc, track.mid, track.active and may, layers))
-        return said
+                layers = tuple(
+                    layer.rid for layer in track.layers if layer.rid and layer.is_active(now)
+                )
+            streams.append(
+                PublishedStream(track.kind, track.ssrc, track.mid, track.active and allowed, layers)
+            )
+        return streams
 
     def bots(self) -> Sequence[BotTransport]:
         """Return the ways to all bots that may hear it."""
         return [
             peer.bot
             for peer in self.room.peers
-            if peer is not self and peer.bot is not None and peer.may.audio_out
+            if peer is not self and peer.bot is not None and peer.permissions.audio_out
         ]
 
-    def allow(self, may: May) -> None:
+    def set_permissions(self, permissions: MediaPermissions) -> None:
         """Change its rights, from the next packet on."""
-        self.may = may
-        self.microphone.silence()
+        self.permissions = permissions
+        self.microphone.reset_receivers()
 
     def reroute(self) -> None:
-        """See `Routed`."""
-        self.room.changed()
+        """See `Routable`."""
+        self.room.invalidate_routes()
 
-    def heard(
+    def receive_bot_audio(
         self,
         sequence: int,
         timestamp: int,
@@ -258,12 +273,12 @@ class Peer:
 
         `level` is in -dBov, from 0 (loudest) to 127 (silence), or None if it is unknown.
         """
-        if self.closed or not self.may.audio_in:
+        if self.closed or not self.permissions.audio_in:
             return
         if not self.microphone.active:
             self.microphone.active = True
-            self.sfu.listener.streams(self)
-            self.room.changed()
+            self.sfu.listener.on_streams_changed(self)
+            self.room.invalidate_routes()
         now = self.sfu.now()
         self.microphone.forward(self.ssrc, sequence, timestamp, marker, payload, level, now)
 
@@ -276,30 +291,36 @@ class Peer:
             raise ValueError("The connection is closed.")
         return self.webrtc.offer(sdp)
 
-    def label(self, kinds: Mapping[str, Kind]) -> None:
+    def label_streams(self, kinds: Mapping[str, MediaKind]) -> None:
         """Say which video sections of its offer are screens, and tell the room about them."""
         for track in self.tracks():
             if isinstance(track, VideoTrack):
-                kind: Kind = "screen" if kinds.get(track.mid) == "screen" else "video"
+                kind: MediaKind = "screen" if kinds.get(track.mid) == "screen" else "video"
                 if kind != track.kind:
                     track.kind = kind
-                    self.room.changed()
-        self.sfu.listener.streams(self)
+                    self.room.invalidate_routes()
+        self.sfu.listener.on_streams_changed(self)
 
-    def want(self, others: int, wanted: Mapping[int, int], pixels: Mapping[int, int]) -> None:
+    def set_subscriptions(
+        self, others: int, wanted: Mapping[int, int], pixels: Mapping[int, int]
+    ) -> None:
         """Note what this viewer shows (opcode 15)."""
-        self.others, self.wanted, self.pixels = others, dict(wanted), dict(pixels)
-        self.room.settle_soon()
+        self.default_quality, self.wanted, self.pixels = others, dict(wanted), dict(pixels)
+        self.room.schedule_assignment()
 
     def started_speaking(self, track: AudioTrack, now: float) -> None:
         """Tell the room at once that the microphone became loud."""
-        if track is self.microphone and self.bot is None and self.voice.look(track.peak, now):
-            self.tell_speaking()
+        if track is self.microphone and self.bot is None and self.voice.update(track.peak, now):
+            self.notify_speaking()
 
-    def tell_speaking(self) -> None:
+    def notify_speaking(self) -> None:
         """Tell the room whether it speaks now."""
-        flags = MICROPHONE | (PRIORITY if self.may.priority else 0) if self.voice.speaking else 0
-        self.sfu.listener.speaking(self, flags)
+        flags = (
+            MICROPHONE | (PRIORITY if self.permissions.priority else 0)
+            if self.voice.speaking
+            else 0
+        )
+        self.sfu.listener.on_speaking(self, flags)
 
     def tick(self, now: float) -> None:
         """Do what is due. Called about every 50 ms."""
@@ -318,7 +339,7 @@ class Peer:
         self.closed = True
         for slot in list(self.microphone.slots):
             self.room.connect(slot, None)
-        self.microphone.silence()
+        self.microphone.reset_receivers()
         if self.webrtc is not None:
             self.webrtc.close()
         self.room.peers.remove(self)
@@ -327,4 +348,4 @@ class Peer:
                 other.bot.forget(self)
         if self.bot is not None:
             self.bot.close()
-        self.sfu.left(self.room)
+        self.sfu.on_peer_left(self.room)

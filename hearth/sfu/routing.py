@@ -3,7 +3,7 @@
 from typing import Any, Protocol
 
 
-class Routed(Protocol):
+class Routable(Protocol):
     """A peer or a connection in a room."""
 
     def reroute(self) -> None:
@@ -20,7 +20,7 @@ class RoutingInput:
     def __set_name__(self, owner: type, name: str) -> None:
         self._name = name
 
-    def __set__(self, instance: Routed, value: object) -> None:
+    def __set__(self, instance: Routable, value: object) -> None:
         previous = instance.__dict__.get(self._name, value)
         instance.__dict__[self._name] = value
         if value != previous:

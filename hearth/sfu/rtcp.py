@@ -7,15 +7,15 @@ SR, RR, SDES, BYE, RTPFB, PSFB = 200, 201, 202, 203, 205, 206
 _NACK, _TRANSPORT_CC = 1, 15
 _PLI, _FIR, _APPLICATION = 1, 4, 15
 
-NACKED = 100
+MAX_NACKED = 100
 """Maximum sequence numbers that are read from one datagram's requests."""
 
-_NTP_OF_1970 = 2208988800
-_HEAD = struct.Struct(">BBH")
+_NTP_UNIX_OFFSET = 2208988800
+_HEADER = struct.Struct(">BBH")
 _BLOCK = struct.Struct(">IIIIII")
 
 
-class Report(NamedTuple):
+class ReceiverReport(NamedTuple):
     """How a receiver gets one of our streams."""
 
     ssrc: int
@@ -29,7 +29,7 @@ class Report(NamedTuple):
     """Time since that sender report, in 1/65536 s."""
 
 
-class Sent(NamedTuple):
+class SenderReport(NamedTuple):
     """A sender report: the stream's timestamp at the time `ntp`."""
 
     ssrc: int
@@ -44,7 +44,7 @@ class Nack(NamedTuple):
     sequences: list[int]
 
 
-class KeyframeWanted(NamedTuple):
+class KeyframeRequest(NamedTuple):
     """A request for a keyframe (PLI or FIR)."""
 
     ssrc: int
@@ -62,79 +62,83 @@ class Bye(NamedTuple):
     ssrc: int
 
 
-Fact = Report | Sent | Nack | KeyframeWanted | Remb | Bye
+RtcpMessage = ReceiverReport | SenderReport | Nack | KeyframeRequest | Remb | Bye
 
 
-def read(data: bytes) -> list[Fact]:
+def parse(data: bytes) -> list[RtcpMessage]:
     """Return the facts of a compound packet, up to its first malformed part."""
-    facts: list[Fact] = []
-    at = 0
+    messages: list[RtcpMessage] = []
+    offset = 0
     nacked = 0
-    while at + 8 <= len(data):
-        first, kind, words = _HEAD.unpack_from(data, at)
-        end = at + 4 + 4 * words
+    while offset + 8 <= len(data):
+        first, kind, words = _HEADER.unpack_from(data, offset)
+        end = offset + 4 + 4 * words
         if first >> 6 != 2 or end > len(data) or words < 1:
             break
         count = first & 31
-        body = at + 8
+        body = offset + 8
         if kind in (SR, RR):
             if kind == SR:
                 if body + 20 > end:
                     break
                 ntp, timestamp = struct.unpack_from(">QI", data, body)
-                facts.append(Sent(struct.unpack_from(">I", data, at + 4)[0], ntp, timestamp))
+                messages.append(
+                    SenderReport(struct.unpack_from(">I", data, offset + 4)[0], ntp, timestamp)
+                )
                 body += 20
             for _ in range(count):
                 if body + 24 > end:
                     break
                 ssrc, lost, highest, jitter, last, delay = _BLOCK.unpack_from(data, body)
-                facts.append(Report(ssrc, (lost >> 24) / 256, highest, jitter, last, delay))
+                messages.append(
+                    ReceiverReport(ssrc, (lost >> 24) / 256, highest, jitter, last, delay)
+                )
                 body += 24
         elif kind == BYE:
-            ssrcs = struct.unpack_from(f">{min(count, words)}I", data, at + 4)
-            facts += [Bye(ssrc) for ssrc in ssrcs]
+            ssrcs = struct.unpack_from(f">{min(count, words)}I", data, offset + 4)
+            messages += [Bye(ssrc) for ssrc in ssrcs]
         elif kind in (RTPFB, PSFB) and body + 4 <= end:
             (media,) = struct.unpack_from(">I", data, body)
             body += 4
             if kind == RTPFB and count == _NACK:
-                lost_ones: list[int] = []
-                while body + 4 <= end and nacked < NACKED:
+                sequences: list[int] = []
+                while body + 4 <= end and nacked < MAX_NACKED:
                     base, mask = struct.unpack_from(">HH", data, body)
                     found = [base, *(base + 1 + bit for bit in range(16) if mask >> bit & 1)]
-                    lost_ones += [each & 0xFFFF for each in found]
+                    sequences += [each & 0xFFFF for each in found]
                     nacked += len(found)
                     body += 4
-                facts.append(Nack(media, lost_ones))
+                messages.append(Nack(media, sequences))
             elif kind == PSFB and count == _PLI:
-                facts.append(KeyframeWanted(media))
+                messages.append(KeyframeRequest(media))
             elif kind == PSFB and count == _FIR:
                 while body + 8 <= end:
-                    facts.append(KeyframeWanted(struct.unpack_from(">I", data, body)[0]))
+                    messages.append(KeyframeRequest(struct.unpack_from(">I", data, body)[0]))
                     body += 8
             elif kind == PSFB and count == _APPLICATION and data[body : body + 4] == b"REMB":
                 if body + 8 > end:
                     break
                 exponent = data[body + 5] >> 2
                 mantissa = (data[body + 5] & 3) << 16 | data[body + 6] << 8 | data[body + 7]
-                facts.append(Remb(mantissa << exponent))
-        at = end
-    return facts
+                messages.append(Remb(mantissa << exponent))
+        offset = end
+    return messages
 
 
 def ntp(wall: float) -> int:
     """Return epoch seconds in the 64-bit form of NTP."""
-    return int((wall + _NTP_OF_1970) * (1 << 32)) & 0xFFFFFFFFFFFFFFFF
+    return int((wall + _NTP_UNIX_OFFSET) * (1 << 32)) & 0xFFFFFFFFFFFFFFFF
 
 
-def trip(report: Report, wall: float) -> float:
+def round_trip_s(report: ReceiverReport, wall: float) -> float:
     """Return the seconds between our sender report and the report that answers it."""
     middle = ntp(wall) >> 16 & 0xFFFFFFFF
-    took = (middle - report.last_sr - report.delay) & 0xFFFFFFFF
-    return took / 65536 if took < 1 << 31 else 0.0
+    rtt = (middle - report.last_sr - report.delay) & 0xFFFFFFFF
+    return rtt / 65536 if rtt < 1 << 31 else 0.0
 
 
 def _packet(count: int, kind: int, body: bytes) -> bytes:
-    return _HEAD.pack(0x80 | count, kind, len(body) // 4) + body
+    return _HEADER.pack(0x80 | count, kind, len(body) // 4) + body
 
 
 def sender_report(ssrc: int, wall: float, timestamp: int, packets: int, octets: int) -> bytes:
@@ -143,7 +147,7 @@ def sender_report(ssrc: int, wall: float, timestamp: int, packets: int, octets: 
     return _packet(0, SR, struct.pack(">IQIII", ssrc, ntp(wall), timestamp, *counts))
 
 
-class Received(NamedTuple):
+class ReportBlock(NamedTuple):
     """How one of the other side's streams arrives here."""
 
     ssrc: int
@@ -156,18 +160,18 @@ class Received(NamedTuple):
     delay: int
 
 
-def receiver_report(ssrc: int, blocks: list[Received]) -> bytes:
+def receiver_report(ssrc: int, blocks: list[ReportBlock]) -> bytes:
     """Return a receiver report with at most 31 blocks."""
     body = struct.pack(">I", ssrc)
-    for each in blocks:
-        lost = max(-(1 << 23), min(each.lost, (1 << 23) - 1)) & 0xFFFFFF
+    for block in blocks:
+        lost = max(-(1 << 23), min(block.lost, (1 << 23) - 1)) & 0xFFFFFF
         body += _BLOCK.pack(
-            each.ssrc,
-            each.fraction << 24 | lost,
-            each.highest & 0xFFFFFFFF,
-            each.jitter,
-            each.last_sr,
-            each.delay,
+            block.ssrc,
+            block.fraction << 24 | lost,
+            block.highest & 0xFFFFFFFF,
+            block.jitter,
+            block.last_sr,
+            block.delay,
         )
     return _packet(len(blocks), RR, body)
 
@@ -175,13 +179,13 @@ def receiver_report(ssrc: int, blocks: list[Received]) -> bytes:
 def nack(ssrc: int, media: int, sequences: list[int]) -> bytes:
     """Return a request for lost packets. `sequences` are sorted."""
     body = struct.pack(">II", ssrc, media)
-    at = 0
-    while at < len(sequences):
-        base, mask = sequences[at], 0
-        at += 1
-        while at < len(sequences) and (bit := (sequences[at] - base - 1) & 0xFFFF) < 16:
+    offset = 0
+    while offset < len(sequences):
+        base, mask = sequences[offset], 0
+        offset += 1
+        while offset < len(sequences) and (bit := (sequences[offset] - base - 1) & 0xFFFF) < 16:
             mask |= 1 << bit
-            at += 1
+            offset += 1
         body += struct.pack(">HH", base, mask)
     return _packet(_NACK, RTPFB, body)
 

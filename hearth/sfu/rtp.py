@@ -7,11 +7,11 @@ HEADER = struct.Struct(">BBHII")
 _EXTENSIONS = struct.Struct(">HH")
 _ONE_BYTE, _TWO_BYTES = 0xBEDE, 0x1000
 
-LARGEST = 1400
+MAX_PACKET_BYTES = 1400
 """Maximum bytes of a received RTP packet. Its forwarded copies fit every network."""
 
-SEQUENCES = 1 << 16
-TIMESTAMPS = 1 << 32
+SEQUENCE_MODULUS = 1 << 16
+TIMESTAMP_MODULUS = 1 << 32
 
 EXTENSION_IDS = range(1, 15)
 """IDs that fit in one-byte extension headers. No others are negotiated."""
@@ -24,12 +24,12 @@ ABS_SEND_TIME = "http://www.webrtc.org/experiments/rtp-hdrext/abs-send-time"
 TRANSPORT_CC = "http://www.ietf.org/id/draft-holmer-rmcat-transport-wide-cc-extensions-01"
 
 
-def newer(a: int, b: int, modulus: int = SEQUENCES) -> bool:
+def is_newer(a: int, b: int, modulus: int = SEQUENCE_MODULUS) -> bool:
     """Return whether `a` comes after `b`, for numbers that wrap at `modulus`."""
     return 0 < (a - b) % modulus < modulus >> 1
 
 
-class Packet(NamedTuple):
+class RtpPacket(NamedTuple):
     """The header of a packet, and where its parts are."""
 
     marker: bool
@@ -46,36 +46,36 @@ class Packet(NamedTuple):
     end: int
 
 
-def parse(data: memoryview | bytes, length: int) -> Packet | None:
+def parse(data: memoryview | bytes, length: int) -> RtpPacket | None:
     """Read a packet of `length` bytes. Return None if it is malformed."""
     if length < 12:
         return None
     first, second, sequence, timestamp, ssrc = HEADER.unpack_from(data)
     if first >> 6 != 2:
         return None
-    at: int = 12 + 4 * (first & 15)
-    extensions_at: int = at
-    extensions_end: int = at
+    offset: int = 12 + 4 * (first & 15)
+    extensions_at: int = offset
+    extensions_end: int = offset
     two_bytes = False
     if first & 0x10:
-        if at + 4 > length:
+        if offset + 4 > length:
             return None
         profile: int
         words: int
-        profile, words = _EXTENSIONS.unpack_from(data, at)
-        extensions_at = at + 4
-        at = extensions_at + 4 * words
+        profile, words = _EXTENSIONS.unpack_from(data, offset)
+        extensions_at = offset + 4
+        offset = extensions_at + 4 * words
         two_bytes = profile & 0xFFF0 == _TWO_BYTES
         # Extensions of other profiles are skipped.
-        extensions_end = at if two_bytes or profile == _ONE_BYTE else extensions_at
+        extensions_end = offset if two_bytes or profile == _ONE_BYTE else extensions_at
     end = length
-    if at > end:
+    if offset > end:
         return None
     if first & 0x20:
         end -= data[length - 1]
-        if end < at or end == length:
+        if end < offset or end == length:
             return None
-    return Packet(
+    return RtpPacket(
         second > 127,
         second & 127,
         sequence,
@@ -84,39 +84,39 @@ def parse(data: memoryview | bytes, length: int) -> Packet | None:
         extensions_at,
         extensions_end,
         two_bytes,
-        at,
+        offset,
         end,
     )
 
 
-def extension(data: memoryview | bytes, packet: Packet, id: int | None) -> bytes | None:
+def read_extension(data: memoryview | bytes, packet: RtpPacket, id: int | None) -> bytes | None:
     """Return the value of a header extension, or None if it is missing or truncated."""
     if id is None:
         return None
-    at, end = packet.extensions_at, packet.extensions_end
-    while at < end:
-        head = data[at]
-        at += 1
+    offset, end = packet.extensions_at, packet.extensions_end
+    while offset < end:
+        head = data[offset]
+        offset += 1
         if head == 0:
             continue
         if packet.two_bytes:
-            if at >= end:
+            if offset >= end:
                 return None
-            found, size = head, data[at]
-            at += 1
+            extension_id, size = head, data[offset]
+            offset += 1
         else:
-            found, size = head >> 4, (head & 15) + 1
-            if found == 15:
+            extension_id, size = head >> 4, (head & 15) + 1
+            if extension_id == 15:
                 return None
-        if at + size > end:
+        if offset + size > end:
             return None
-        if found == id:
-            return bytes(data[at : at + size])
-        at += size
+        if extension_id == id:
+            return bytes(data[offset : offset + size])
+        offset += size
     return None
 
 
-class Layout(NamedTuple):
+class PacketLayout(NamedTuple):
     """The form of a viewer's packets in one section.
 
     Two viewers with the same layout get packets that differ only in the template.
@@ -133,7 +133,7 @@ AUDIO_TAIL, VIDEO_TAIL = 2, 4
 """Length of the only extension that changes with each packet."""
 
 
-def template(ssrc: int, mid_id: int | None, mid: str, tail_bytes: int) -> bytes:
+def build_template(ssrc: int, mid_id: int | None, mid: str, tail_bytes: int) -> bytes:
     """Return the part of a packet that differs between viewers.
 
     It follows the first eight bytes, and contains the SSRC and the extensions except the last. The
@@ -150,13 +150,13 @@ def template(ssrc: int, mid_id: int | None, mid: str, tail_bytes: int) -> bytes:
     return struct.pack(">IHH", ssrc, _ONE_BYTE, (len(block) + tail_bytes) // 4) + block
 
 
-FIRST = 0x90
+FIRST_BYTE = 0x90
 """The first byte of a header: version 2, with extensions."""
 
 
-def head(marker: bool, payload_type: int, sequence: int, timestamp: int) -> bytes:
+def pack_header(marker: bool, payload_type: int, sequence: int, timestamp: int) -> bytes:
     """Return the first eight bytes of a header."""
-    return _HEAD.pack(FIRST, marker << 7 | payload_type, sequence, timestamp)
+    return _HEAD.pack(FIRST_BYTE, marker << 7 | payload_type, sequence, timestamp)
 
 
 _HEAD = struct.Struct(">BBHI")

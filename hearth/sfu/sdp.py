@@ -15,10 +15,10 @@ from hearth.sfu.rtp import (
     TRANSPORT_CC,
 )
 
-LARGEST_BYTES = 64 << 10
-SECTIONS = 64
-_LINES = 4000
-_LAYERS = 3
+MAX_OFFER_BYTES = 64 << 10
+MAX_SECTIONS = 64
+_MAX_LINES = 4000
+_MAX_LAYERS = 3
 _TOKEN = re.compile(r"[A-Za-z0-9+/_.{}-]{1,64}")
 _RID = re.compile(r"[A-Za-z0-9_-]{1,16}")
 _MID = re.compile(r"[A-Za-z0-9_-]{1,16}")
@@ -33,7 +33,7 @@ class Codec(NamedTuple):
     """The payload type of packets that are sent again."""
 
 
-class Section(NamedTuple):
+class MediaSection(NamedTuple):
     """One section ("m=" line) of an offer."""
 
     kind: str
@@ -56,22 +56,22 @@ class Section(NamedTuple):
     """SSRC of packets sent again → the SSRC that they repair."""
 
 
-class Offer(NamedTuple):
+class SdpOffer(NamedTuple):
     """A browser's offer."""
 
     ufrag: str
     fingerprints: list[tuple[str, str]]
-    sections: list[Section]
+    sections: list[MediaSection]
 
 
-class Ssrcs(NamedTuple):
+class SsrcPair(NamedTuple):
     """The SSRCs that the server sends with in one section."""
 
     ssrc: int
     rtx: int
 
 
-class Candidate(NamedTuple):
+class IceCandidate(NamedTuple):
     """An address at which the server receives media."""
 
     protocol: str
@@ -80,12 +80,12 @@ class Candidate(NamedTuple):
     port: int
 
 
-def parse(text: str) -> Offer:
+def parse(text: str) -> SdpOffer:
     """Read an offer. Raises ValueError with one sentence."""
-    if len(text) > LARGEST_BYTES:
+    if len(text) > MAX_OFFER_BYTES:
         raise ValueError("The offer is too long.")
     lines = text.replace("\r\n", "\n").split("\n")
-    if len(lines) > _LINES:
+    if len(lines) > _MAX_LINES:
         raise ValueError("The offer has too many lines.")
     if lines[0] != "v=0":
         raise ValueError("The offer is not SDP.")
@@ -97,26 +97,26 @@ def parse(text: str) -> Offer:
     session, *media = parts
     if not media:
         raise ValueError("The offer has no media.")
-    if len(media) > SECTIONS:
+    if len(media) > MAX_SECTIONS:
         raise ValueError("The offer has too many sections.")
-    sections = [_section(part, number) for number, part in enumerate(media)]
+    sections = [_parse_section(part, number) for number, part in enumerate(media)]
     mids = [section.mid for section in sections]
     if len(set(mids)) != len(mids):
         raise ValueError("Two sections of the offer have the same mid.")
     # All sections share one transport, so the first value is valid for all of them.
-    every = [*session, *(line for part in media for line in part)]
-    ufrag = next(iter(_values(every, "ice-ufrag")), "")
+    all_lines = [*session, *(line for part in media for line in part)]
+    ufrag = next(iter(_values(all_lines, "ice-ufrag")), "")
     if not _TOKEN.fullmatch(ufrag):
         raise ValueError("The offer has no ice-ufrag.")
     fingerprints: list[tuple[str, str]] = []
-    for value in dict.fromkeys(_values(every, "fingerprint")):
+    for value in dict.fromkeys(_values(all_lines, "fingerprint")):
         algorithm, _, digest = value.partition(" ")
         fingerprints.append((algorithm, digest.strip()))
     if not fingerprints or len(fingerprints) > 4:
         raise ValueError("The offer has no fingerprint.")
-    if next(iter(_values(every, "setup")), "actpass") == "passive":
+    if next(iter(_values(all_lines, "setup")), "actpass") == "passive":
         raise ValueError("The offer wants us to begin the handshake.")
-    return Offer(ufrag, fingerprints, sections)
+    return SdpOffer(ufrag, fingerprints, sections)
 
 
 def _values(lines: Sequence[str], name: str) -> list[str]:
@@ -124,7 +124,7 @@ def _values(lines: Sequence[str], name: str) -> list[str]:
     return [line[len(start) :].strip() for line in lines if line.startswith(start)]
 
 
-def _section(lines: list[str], number: int) -> Section:
+def _parse_section(lines: list[str], number: int) -> MediaSection:
     words = lines[0][2:].split()
     if len(words) < 4:
         raise ValueError("A section of the offer is cut off.")
@@ -134,7 +134,7 @@ def _section(lines: list[str], number: int) -> Section:
         raise ValueError("A mid of the offer is too long or has other characters.")
     # With max-bundle, port 0 and bundle-only together do not reject a section.
     rejected = port == "0" and "a=bundle-only" not in lines
-    codecs = _codecs(lines, kind, words[3:])
+    codecs = _parse_codecs(lines, kind, words[3:])
     usable = (
         not rejected
         and kind in ("audio", "video")
@@ -150,8 +150,8 @@ def _section(lines: list[str], number: int) -> Section:
     simulcast = next((v for v in _values(lines, "simulcast") if v.startswith("send ")), "")
     order = [each.lstrip("~") for each in simulcast.removeprefix("send ").split()[:1]]
     named = order[0].replace("~", "").split(";") if order else []
-    ssrcs, repairs = _ssrcs(lines)
-    return Section(
+    ssrcs, repairs = _parse_ssrcs(lines)
+    return MediaSection(
         kind=kind if kind in ("audio", "video", "application") else "application",
         mid=mid,
         protocol=protocol if re.fullmatch(r"[A-Z/]{1,40}", protocol) else "UDP/TLS/RTP/SAVPF",
@@ -161,28 +161,28 @@ def _section(lines: list[str], number: int) -> Section:
         sends="a=sendrecv" in lines or "a=sendonly" in lines,
         receives="a=sendrecv" in lines or "a=recvonly" in lines,
         codecs=codecs,
-        extensions=_extensions(lines),
-        rids=tuple(rid for rid in named if rid in rids)[:_LAYERS],
+        extensions=_parse_extensions(lines),
+        rids=tuple(rid for rid in named if rid in rids)[:_MAX_LAYERS],
         ssrcs=ssrcs,
         repairs=repairs,
     )
 
 
-def _number(text: str, most: int) -> int | None:
-    return int(text) if text.isascii() and text.isdigit() and int(text[:11]) <= most else None
+def _parse_int(text: str, maximum: int) -> int | None:
+    return int(text) if text.isascii() and text.isdigit() and int(text[:11]) <= maximum else None
 
 
-def _codecs(lines: list[str], kind: str, formats: list[str]) -> tuple[Codec, ...]:
+def _parse_codecs(lines: list[str], kind: str, formats: list[str]) -> tuple[Codec, ...]:
     maps: dict[int, str] = {}
     for value in _values(lines, "rtpmap"):
         number, _, name = value.partition(" ")
-        if (payload_type := _number(number, 127)) is not None and number in formats:
+        if (payload_type := _parse_int(number, 127)) is not None and number in formats:
             maps[payload_type] = name.strip().lower()
     parameters: dict[int, str] = {}
     for value in _values(lines, "fmtp"):
-        number, _, said = value.partition(" ")
-        if (payload_type := _number(number, 127)) is not None:
-            parameters[payload_type] = said.lower()
+        number, _, fmtp = value.partition(" ")
+        if (payload_type := _parse_int(number, 127)) is not None:
+            parameters[payload_type] = fmtp.lower()
     rtx: dict[int, int] = {}
     for payload_type, name in maps.items():
         found = re.search(r"apt=(\d{1,3})\b", parameters.get(payload_type, ""))
@@ -190,7 +190,7 @@ def _codecs(lines: list[str], kind: str, formats: list[str]) -> tuple[Codec, ...
             rtx.setdefault(int(found[1]), payload_type)
     found_codecs: dict[str, Codec] = {}
     for payload_type, name in maps.items():
-        said = parameters.get(payload_type, "")
+        fmtp = parameters.get(payload_type, "")
         if kind == "audio" and name == "opus/48000/2":
             found_codecs.setdefault("opus", Codec("opus", payload_type, None))
         elif kind == "video" and name == "vp8/90000":
@@ -198,19 +198,19 @@ def _codecs(lines: list[str], kind: str, formats: list[str]) -> tuple[Codec, ...
         elif (
             kind == "video"
             and name == "h264/90000"
-            and "packetization-mode=1" in said
-            and "profile-level-id=42e0" in said
+            and "packetization-mode=1" in fmtp
+            and "profile-level-id=42e0" in fmtp
         ):
             found_codecs.setdefault("H264", Codec("H264", payload_type, rtx.get(payload_type)))
     return tuple(found_codecs[name] for name in ("opus", "VP8", "H264") if name in found_codecs)
 
 
-def _extensions(lines: list[str]) -> dict[str, int]:
+def _parse_extensions(lines: list[str]) -> dict[str, int]:
     found: dict[str, int] = {}
     for value in _values(lines, "extmap"):
         number, _, rest = value.partition(" ")
         uri = rest.partition(" ")[0]
-        id = _number(number.partition("/")[0], 255)
+        id = _parse_int(number.partition("/")[0], 255)
         if (
             uri in (MID, RID, REPAIRED_RID, AUDIO_LEVEL, ABS_SEND_TIME, TRANSPORT_CC)
             and id is not None
@@ -221,30 +221,30 @@ def _extensions(lines: list[str]) -> dict[str, int]:
     return found
 
 
-def _ssrcs(lines: list[str]) -> tuple[tuple[int, ...], dict[int, int]]:
+def _parse_ssrcs(lines: list[str]) -> tuple[tuple[int, ...], dict[int, int]]:
     repairs: dict[int, int] = {}
     for value in _values(lines, "ssrc-group")[:8]:
         semantics, *numbers = value.split()
-        known = [_number(each, 0xFFFFFFFF) for each in numbers]
+        known = [_parse_int(number, 0xFFFFFFFF) for number in numbers]
         if semantics == "FID" and len(known) == 2:
             media, repair = known
             if media is not None and repair is not None:
                 repairs[repair] = media
     ssrcs: dict[int, None] = {}
     for value in _values(lines, "ssrc"):
-        ssrc = _number(value.partition(" ")[0], 0xFFFFFFFF)
+        ssrc = _parse_int(value.partition(" ")[0], 0xFFFFFFFF)
         if ssrc is not None and len(ssrcs) < 8:
             ssrcs[ssrc] = None
     return tuple(ssrcs), repairs
 
 
-def answer(
-    offer: Offer,
+def build_answer(
+    offer: SdpOffer,
     ufrag: str,
     password: str,
     fingerprint: str,
-    candidates: Sequence[Candidate],
-    ssrcs: Mapping[str, Ssrcs],
+    candidates: Sequence[IceCandidate],
+    ssrcs: Mapping[str, SsrcPair],
     version: int,
     stereo: Container[str] = (),
 ) -> str:
@@ -255,7 +255,7 @@ def answer(
     """
     host, port = candidates[0].host, candidates[0].port
     family = "IP6" if ":" in host else "IP4"
-    bundled = [each.mid for each in offer.sections if not each.rejected]
+    bundled = [section.mid for section in offer.sections if not section.rejected]
     lines = [
         "v=0",
         f"o=- 1 {version} IN IP4 127.0.0.1",
@@ -283,13 +283,13 @@ def answer(
             f"a=ice-pwd:{password}",
             f"a=fingerprint:sha-256 {fingerprint}",
             "a=setup:passive",
-            *_candidates(candidates),
-            *_media(section, ssrcs.get(section.mid), stereo=section.mid in stereo),
+            *_candidate_lines(candidates),
+            *_media_lines(section, ssrcs.get(section.mid), stereo=section.mid in stereo),
         ]
     return "\r\n".join([*lines, ""])
 
 
-def _formats(section: Section) -> str:
+def _formats(section: MediaSection) -> str:
     numbers: list[str] = []
     for codec in section.codecs:
         numbers.append(str(codec.payload_type))
@@ -298,65 +298,65 @@ def _formats(section: Section) -> str:
     return " ".join(numbers)
 
 
-def _candidates(candidates: Sequence[Candidate]) -> list[str]:
-    said: list[str] = []
+def _candidate_lines(candidates: Sequence[IceCandidate]) -> list[str]:
+    lines: list[str] = []
     for number, each in enumerate(candidates):
         # Direct ways come before relays, UDP before TCP, and otherwise the order of the list
         # counts.
         priority = (126 << 24) + ((65535 - number - (32768 if each.protocol == "tcp" else 0)) << 8)
         kind = " tcptype passive" if each.protocol == "tcp" else ""
-        said.append(
+        lines.append(
             f"a=candidate:{number + 1} 1 {each.protocol} {priority + 255} {each.host} {each.port}"
             f" typ host{kind}"
         )
-    return [*said, "a=end-of-candidates"]
+    return [*lines, "a=end-of-candidates"]
 
 
-def _media(section: Section, own: Ssrcs | None, *, stereo: bool) -> list[str]:
+def _media_lines(section: MediaSection, own: SsrcPair | None, *, stereo: bool) -> list[str]:
     sends = section.sends and section.usable
     receives = section.receives and section.usable and own is not None
-    said: list[str] = []
+    lines: list[str] = []
     wanted = [MID]
     if section.kind == "audio":
         wanted.append(AUDIO_LEVEL)
     else:
         wanted += [RID, REPAIRED_RID, TRANSPORT_CC] if sends else []
         wanted += [ABS_SEND_TIME] if receives else []
-    said += [
+    lines += [
         f"a=extmap:{section.extensions[uri]} {uri}" for uri in wanted if uri in section.extensions
     ]
     directions = {(True, True): "sendrecv", (True, False): "recvonly", (False, True): "sendonly"}
-    said.append(f"a={directions.get((sends, receives), 'inactive')}")
+    lines.append(f"a={directions.get((sends, receives), 'inactive')}")
     for codec in section.codecs:
         number = codec.payload_type
         if codec.name == "opus":
-            said += [
+            lines += [
                 f"a=rtpmap:{number} opus/48000/2",
                 f"a=fmtp:{number} minptime=10;useinbandfec=1;usedtx=1{';stereo=1' * stereo}",
             ]
             continue
-        said.append(f"a=rtpmap:{number} {codec.name}/90000")
+        lines.append(f"a=rtpmap:{number} {codec.name}/90000")
         if codec.name == "H264":
-            said.append(
+            lines.append(
                 f"a=fmtp:{number} level-asymmetry-allowed=1;packetization-mode=1;"
                 "profile-level-id=42e01f"
             )
-        said += [f"a=rtcp-fb:{number} {what}" for what in ("nack", "nack pli", "ccm fir")]
+        lines += [f"a=rtcp-fb:{number} {what}" for what in ("nack", "nack pli", "ccm fir")]
         if sends and TRANSPORT_CC in section.extensions:
-            said.append(f"a=rtcp-fb:{number} transport-cc")
+            lines.append(f"a=rtcp-fb:{number} transport-cc")
         if receives:
-            said.append(f"a=rtcp-fb:{number} goog-remb")
+            lines.append(f"a=rtcp-fb:{number} goog-remb")
         if codec.rtx is not None:
-            said += [f"a=rtpmap:{codec.rtx} rtx/90000", f"a=fmtp:{codec.rtx} apt={number}"]
+            lines += [f"a=rtpmap:{codec.rtx} rtx/90000", f"a=fmtp:{codec.rtx} apt={number}"]
     if sends and section.rids:
-        said += [f"a=rid:{rid} recv" for rid in section.rids]
-        said.append(f"a=simulcast:recv {';'.join(section.rids)}")
+        lines += [f"a=rid:{rid} recv" for rid in section.rids]
+        lines.append(f"a=simulcast:recv {';'.join(section.rids)}")
     if receives and own is not None:
         name = f"hearth-{section.mid}"
-        said.append(f"a=msid:{name} {name}")
+        lines.append(f"a=msid:{name} {name}")
         if section.kind == "video":
-            said.append(f"a=ssrc-group:FID {own.ssrc} {own.rtx}")
-        said.append(f"a=ssrc:{own.ssrc} cname:{name}")
+            lines.append(f"a=ssrc-group:FID {own.ssrc} {own.rtx}")
+        lines.append(f"a=ssrc:{own.ssrc} cname:{name}")
         if section.kind == "video":
-            said.append(f"a=ssrc:{own.rtx} cname:{name}")
-    return said
+            lines.append(f"a=ssrc:{own.rtx} cname:{name}")
+    return lines

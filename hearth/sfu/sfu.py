@@ -10,33 +10,33 @@ import socket
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING
 
-from hearth.core.ports.voice import May, MediaListener
-from hearth.sfu.allocator import shares
-from hearth.sfu.room import LOOK_S, Peer, Room
-from hearth.sfu.udp import Udp, bound
+from hearth.core.voice.ports import MediaListener, MediaPermissions
+from hearth.sfu.allocator import fair_shares
+from hearth.sfu.room import ESTIMATE_INTERVAL_S, Peer, Room
+from hearth.sfu.transport.udp import UdpSocket, bind_udp
 
 if TYPE_CHECKING:
-    from hearth.sfu.webrtc_server import WebRtcServer
-    from hearth.sfu.webrtc_transport import WebRtcTransport
+    from hearth.sfu.transport.webrtc import WebRtcTransport
+    from hearth.sfu.transport.webrtc_server import WebRtcServer
 
 logger = logging.getLogger(__name__)
 
-TICK_S = 0.05
+TICK_INTERVAL_S = 0.05
 
-LOUDEST = 8
+MAX_ACTIVE_SPEAKERS = 8
 """How many people are heard at once in a large room."""
 
-_STUN_WAIT_S = 1.0
+_STUN_TIMEOUT_S = 1.0
 """How long the first browser waits for the public address."""
 
 
 class Sfu:
     """All rooms of one UDP socket. Create it inside the event loop that it runs in."""
 
-    def __init__(self, listener: MediaListener, *, loudest: int = LOUDEST) -> None:
+    def __init__(self, listener: MediaListener, *, loudest: int = MAX_ACTIVE_SPEAKERS) -> None:
         self.listener = listener
         self.loudest = loudest
-        self.udp = Udp()
+        self.udp = UdpSocket()
         self.rooms: dict[int, Room] = {}
         self.webrtc: WebRtcServer | None = None
         self.hosts: Sequence[str] = ()
@@ -51,7 +51,7 @@ class Sfu:
         """`HOST:PORT` of a STUN server that tells the public address, or nothing."""
         self._loop = asyncio.get_running_loop()
         self._host = ""
-        self._ticking: asyncio.TimerHandle | None = None
+        self._timer: asyncio.TimerHandle | None = None
         self._shared_at = 0.0
 
     def now(self) -> float:
@@ -60,9 +60,9 @@ class Sfu:
 
     async def open(self, host: str, port: int) -> None:
         """Bind the UDP socket. Port 0 chooses a free one. Raises OSError."""
-        self.use(bound(host, port), host)
+        self.attach_socket(bind_udp(host, port), host)
 
-    def use(self, sock: socket.socket, host: str) -> None:
+    def attach_socket(self, sock: socket.socket, host: str) -> None:
         """Receive media at a socket that is bound to `host`. `close` closes it too."""
         self.udp.open(sock)
         self._host = host
@@ -72,88 +72,90 @@ class Sfu:
         """The UDP port that is bound."""
         return self.udp.port
 
-    async def load(self) -> WebRtcServer:
+    async def load_webrtc(self) -> WebRtcServer:
         """Return the WebRTC server. The first call imports it, in a thread because it is large."""
         if self.webrtc is None:
             await asyncio.to_thread(_import_webrtc)
         if self.webrtc is None:
-            from hearth.sfu.webrtc_server import WebRtcServer
+            from hearth.sfu.transport.webrtc_server import WebRtcServer
 
             self.webrtc = WebRtcServer(self.udp, self.now, self.name)
             self._set_candidates(None)
             if self.stun:
-                from hearth.sfu.mapped import PublicAddress
+                from hearth.sfu.transport.public_address import StunClient
 
-                self.webrtc.mapped = PublicAddress(self.udp, self.stun, self._set_candidates)
-                await self.webrtc.mapped.first(_STUN_WAIT_S)
+                self.webrtc.stun_client = StunClient(self.udp, self.stun, self._set_candidates)
+                await self.webrtc.stun_client.wait(_STUN_TIMEOUT_S)
         return self.webrtc
 
     async def connect(self, peer: Peer) -> WebRtcTransport:
         """Return a new WebRTC connection for a peer."""
-        server = await self.load()
-        from hearth.sfu.webrtc_transport import WebRtcTransport
+        server = await self.load_webrtc()
+        from hearth.sfu.transport.webrtc import WebRtcTransport
 
         return WebRtcTransport(server, peer)
 
     def _set_candidates(self, public: tuple[str, int] | None) -> None:
         """Tell browsers where the server is. `public` is the address that a STUN server sees."""
-        from hearth.sfu.sdp import Candidate
+        from hearth.sfu.sdp import IceCandidate
 
         assert self.webrtc is not None
         udp = [(host, self.port) for host in self.hosts or (self._host,)]
         if public is not None:
             # A router may use another port outside, or forward the same one.
             udp = [public, (public[0], self.port), *udp]
-        told: dict[Candidate, None] = {}
+        candidates: dict[IceCandidate, None] = {}
         for host, port in udp:
-            told[Candidate("udp", host, port)] = None
+            candidates[IceCandidate("udp", host, port)] = None
             if self.tcp_port:
-                told[Candidate("tcp", host, self.tcp_port)] = None
-        self.webrtc.candidates = list(told)
+                candidates[IceCandidate("tcp", host, self.tcp_port)] = None
+        self.webrtc.candidates = list(candidates)
 
-    def stream(
-        self, left: Callable[[], None] = lambda: None, first: bytes = b""
+    def accept_tcp(
+        self, on_close: Callable[[], None] = lambda: None, first: bytes = b""
     ) -> asyncio.Protocol | None:
         """Return the protocol of a TCP connection that carries media, or None before any browser.
 
-        `first` was read from the connection already. `left` is called when it ends.
+        `first` was read from the connection already. `on_close` is called when it ends.
         """
         if self.webrtc is None:
             return None
-        from hearth.sfu.tcp import MediaStream
+        from hearth.sfu.transport.tcp import TcpMediaConnection
 
-        return MediaStream(self.webrtc, left, first)
+        return TcpMediaConnection(self.webrtc, on_close, first)
 
     def close(self) -> None:
         """Disconnect every peer and close the socket. It may be called again."""
         for room in list(self.rooms.values()):
             for peer in list(room.peers):
                 peer.close()
-        if self._ticking is not None:
-            self._ticking.cancel()
-            self._ticking = None
+        if self._timer is not None:
+            self._timer.cancel()
+            self._timer = None
         if self.webrtc is not None:
             self.webrtc.close()
         self.udp.close()
 
-    def join(self, room_id: int, user_id: int, may: May, ssrc: int | None = None) -> Peer:
+    def join(
+        self, room_id: int, user_id: int, permissions: MediaPermissions, ssrc: int | None = None
+    ) -> Peer:
         """Return a new peer. The first peer creates the room."""
         room = self.rooms.get(room_id)
         if room is None:
             room = self.rooms[room_id] = Room(self, room_id)
-        peer = Peer(self, room, user_id, may, ssrc or new_ssrc())
+        peer = Peer(self, room, user_id, permissions, ssrc or new_ssrc())
         room.peers.append(peer)
-        room.changed()
-        if self._ticking is None:
-            self._ticking = self._loop.call_later(TICK_S, self._tick)
+        room.invalidate_routes()
+        if self._timer is None:
+            self._timer = self._loop.call_later(TICK_INTERVAL_S, self._tick)
         return peer
 
-    def left(self, room: Room) -> None:
+    def on_peer_left(self, room: Room) -> None:
         """Remove a room that has become empty."""
         if not room.peers:
             self.rooms.pop(room.id, None)
         else:
-            room.changed()
+            room.invalidate_routes()
 
     def peers(self, room_id: int) -> Sequence[Peer]:
         """Return the peers of a room, in the order in which they joined."""
@@ -163,15 +165,15 @@ class Sfu:
     def _share_upload(self) -> None:
         """Divide the upload limit among all viewers."""
         peers = [peer for room in self.rooms.values() for peer in room.peers]
-        wants = [min(peer.appetite, self.viewer_bits) for peer in peers]
-        given = shares(wants, self.upload_bits)
-        for peer, want, most in zip(peers, wants, given, strict=True):
-            peer.cap = most if most < want else self.viewer_bits
+        demands = [min(peer.ideal_bitrate, self.viewer_bits) for peer in peers]
+        granted = fair_shares(demands, self.upload_bits)
+        for peer, demand, share in zip(peers, demands, granted, strict=True):
+            peer.cap = share if share < demand else self.viewer_bits
 
     def _tick(self) -> None:
-        self._ticking = None
+        self._timer = None
         now = self.now()
-        if now - self._shared_at >= LOOK_S:
+        if now - self._shared_at >= ESTIMATE_INTERVAL_S:
             self._shared_at = now
             self._share_upload()
         for room in list(self.rooms.values()):
@@ -180,7 +182,7 @@ class Sfu:
             except Exception:
                 logger.exception("tick failed room=%d", room.id)
         if self.rooms:
-            self._ticking = self._loop.call_later(TICK_S, self._tick)
+            self._timer = self._loop.call_later(TICK_INTERVAL_S, self._tick)
 
 
 def new_ssrc() -> int:
@@ -189,4 +191,4 @@ def new_ssrc() -> int:
 
 
 def _import_webrtc() -> None:
-    import hearth.sfu.webrtc_transport  # noqa: F401  # pyright: ignore[reportUnusedImport]
+    import hearth.sfu.transport.webrtc  # noqa: F401  # pyright: ignore[reportUnusedImport]

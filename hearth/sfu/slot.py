@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Protocol
 
-from hearth.core.ports.voice import Kind, MediaPeer
-from hearth.sfu.rtp import Layout, template
+from hearth.core.voice.ports import MediaKind, MediaPeer
+from hearth.sfu.rtp import PacketLayout, build_template
 
 if TYPE_CHECKING:
-    from hearth.sfu.forward import FanTarget, Sender
+    from hearth.sfu.fanout import BatchSender, FanoutTarget
 
 
 class Viewer(Protocol):
@@ -20,7 +20,7 @@ class Viewer(Protocol):
         ...
 
     @property
-    def sender(self) -> Sender:
+    def sender(self) -> BatchSender:
         """The socket and memory that its packets are sent with."""
         ...
 
@@ -30,7 +30,7 @@ class Viewer(Protocol):
         ...
 
     @property
-    def may_hear(self) -> bool:
+    def can_hear(self) -> bool:
         """Whether it may receive sound."""
         ...
 
@@ -39,7 +39,7 @@ class Viewer(Protocol):
         """Whether one system call can send to it and to others."""
         ...
 
-    def target(self, template: bytes) -> FanTarget:
+    def target(self, template: bytes) -> FanoutTarget:
         """Return it as a target of a fan."""
         ...
 
@@ -52,32 +52,32 @@ class Track(Protocol):
     """A published stream that a slot can receive."""
 
     @property
-    def kind(self) -> Kind:
+    def kind(self) -> MediaKind:
         """Whether it is sound, a camera or a screen."""
         ...
 
-    def silence(self) -> None:
+    def reset_receivers(self) -> None:
         """Choose its receivers again at its next packet."""
         ...
 
-    def drop(self, slot: Slot) -> None:
+    def drop(self, slot: ReceiveSlot) -> None:
         """Stop sending to a slot."""
         ...
 
 
-class Counted(Protocol):
+class PacketCounter(Protocol):
     """A source of packets that counts them."""
 
     packets: int
     octets: int
 
 
-class Slot:
+class ReceiveSlot:
     """One section of a viewer's offer, with SSRCs that never change."""
 
-    def __init__(self, viewer: Viewer, kind: Kind, mid: str, ssrc: int, rtx: int) -> None:
+    def __init__(self, viewer: Viewer, kind: MediaKind, mid: str, ssrc: int, rtx: int) -> None:
         self.viewer = viewer
-        self.kind: Kind = kind
+        self.kind: MediaKind = kind
         self.mid = mid
         self.ssrc = ssrc
         self.rtx = rtx
@@ -97,7 +97,7 @@ class Slot:
         """The share of packets that the viewer lost, and when it said so."""
         self._packets = 0
         self._octets = 0
-        self._source: Counted | None = None
+        self._source: PacketCounter | None = None
         """The source that sends to it now."""
         self._base = (0, 0)
 
@@ -111,19 +111,21 @@ class Slot:
             self._octets + self._source.octets - octets,
         )
 
-    def layout(self, codec: str, tail_bytes: int, tag_bytes: int) -> Layout | None:
+    def layout(self, codec: str, tail_bytes: int, tag_bytes: int) -> PacketLayout | None:
         """Return the form of its packets, or None if the viewer does not know the codec."""
         found = self.codecs.get(codec)
         if found is None:
             return None
-        made = self.template(self.ssrc, tail_bytes)
-        return Layout(found[0], self.tail_id, len(made), tag_bytes)
+        result = self.template(self.ssrc, tail_bytes)
+        return PacketLayout(found[0], self.tail_id, len(result), tag_bytes)
 
     def template(self, ssrc: int, tail_bytes: int) -> bytes:
         """Return the part of each packet that differs between viewers."""
-        return template(ssrc, self.mid_id, self.mid, tail_bytes if self.tail_id is not None else 0)
+        return build_template(
+            ssrc, self.mid_id, self.mid, tail_bytes if self.tail_id is not None else 0
+        )
 
-    def start(self, source: Counted, earlier: int = 0) -> None:
+    def start(self, source: PacketCounter, earlier: int = 0) -> None:
         """Count the packets of a source from now on, and its last `earlier` ones."""
         self._source = source
         self._base = (source.packets - earlier, source.octets)

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from hearth.sfu import rtp, sdp
-from hearth.sfu.reception import Reception
-from hearth.sfu.track import OPUS_HZ, VIDEO_HZ, AudioTrack
-from hearth.sfu.video import Layer, VideoTrack
+from hearth.sfu.audio import OPUS_HZ, VIDEO_HZ, AudioTrack
+from hearth.sfu.reception import ReceiveStats
+from hearth.sfu.video import VideoLayer, VideoTrack
 
 _AUDIO_RATE = (110.0, 64_000.0)
 _VIDEO_RATE = (1500.0, 1_500_000.0)
@@ -26,9 +26,9 @@ class TokenBucket:
         """Return whether one more packet of this size is allowed, and count it if so."""
         packets_s, octets_s = self._rates
         if self._at is not None:
-            since = now - self._at
-            self._packets = min(packets_s, self._packets + since * packets_s)
-            self._octets = min(octets_s, self._octets + since * octets_s)
+            elapsed = now - self._at
+            self._packets = min(packets_s, self._packets + elapsed * packets_s)
+            self._octets = min(octets_s, self._octets + elapsed * octets_s)
         self._at = now
         if self._packets < 1 or self._octets < octets:
             return False
@@ -37,39 +37,39 @@ class TokenBucket:
         return True
 
 
-class Source:
+class RtpSource:
     """One SSRC of a track, and for video of one of its layers."""
 
     def __init__(
         self,
         track: AudioTrack | VideoTrack,
-        layer: Layer | None,
-        repairs: bool,
-        reception: Reception,
+        layer: VideoLayer | None,
+        is_rtx: bool,
+        reception: ReceiveStats,
     ) -> None:
         self.track = track
         self.layer = layer
-        self.repairs = repairs
+        self.is_rtx = is_rtx
         """Whether it carries only packets that were sent before with another SSRC."""
         self.reception = reception
-        self.asks = layer is not None and not repairs
+        self.sends_nacks = layer is not None and not is_rtx
         """Whether the server asks for its missing packets."""
         self.limit = TokenBucket(*(_AUDIO_RATE if layer is None else _VIDEO_RATE))
 
 
-def bind(
-    sections: Mapping[str, sdp.Section],
+def bind_source(
+    sections: Mapping[str, sdp.MediaSection],
     tracks: Mapping[str, AudioTrack | VideoTrack],
     extension_ids: Mapping[str, int],
     data: memoryview,
-    packet: rtp.Packet,
-) -> Source | None:
+    packet: rtp.RtpPacket,
+) -> RtpSource | None:
     """Return the source that a new SSRC becomes with its first packet.
 
     The packet's MID and RID decide, or else the SSRCs that the offer names. Return None if the
     packet belongs to no section. Sections and tracks are found by MID, extension IDs by URI.
     """
-    mid = _text(rtp.extension(data, packet, extension_ids.get(rtp.MID)))
+    mid = _text(rtp.read_extension(data, packet, extension_ids.get(rtp.MID)))
     section = sections.get(mid) if mid is not None else None
     if section is None:
         for each in sections.values():
@@ -83,28 +83,28 @@ def bind(
     if isinstance(track, AudioTrack):
         if packet.payload_type != section.codecs[0].payload_type:
             return None
-        reception = Reception(packet.ssrc, OPUS_HZ, packet.sequence)
-        return Source(track, None, False, reception)
+        reception = ReceiveStats(packet.ssrc, OPUS_HZ, packet.sequence)
+        return RtpSource(track, None, False, reception)
     codec = next(
         (c for c in section.codecs if packet.payload_type in (c.payload_type, c.rtx)), None
     )
     if codec is None:
         return None
-    repairs = packet.payload_type == codec.rtx
+    is_rtx = packet.payload_type == codec.rtx
     if section.rids:
-        uri = rtp.REPAIRED_RID if repairs else rtp.RID
-        rid = _text(rtp.extension(data, packet, extension_ids.get(uri)))
-        layer = next((each for each in track.layers if each.rid == rid), None)
+        uri = rtp.REPAIRED_RID if is_rtx else rtp.RID
+        rid = _text(rtp.read_extension(data, packet, extension_ids.get(uri)))
+        layer = next((layer for layer in track.layers if layer.rid == rid), None)
     else:
         layer = track.layers[0]
-        if repairs and section.repairs and packet.ssrc not in section.repairs:
+        if is_rtx and section.repairs and packet.ssrc not in section.repairs:
             return None
     if layer is None:
         return None
-    reception = Reception(packet.ssrc, VIDEO_HZ, packet.sequence)
-    if not repairs:
+    reception = ReceiveStats(packet.ssrc, VIDEO_HZ, packet.sequence)
+    if not is_rtx:
         layer.bind(packet.ssrc, codec.name, reception)
-    return Source(track, layer, repairs, reception)
+    return RtpSource(track, layer, is_rtx, reception)
 
 
 def _text(value: bytes | None) -> str | None:

@@ -3,22 +3,22 @@
 from collections.abc import Hashable, Iterable
 from typing import TypeVar
 
-LOUD = 50
+SPEECH_LEVEL = 50
 """The level of speech, in -dBov. Breath and fans are quieter."""
 
-_HANG_S = 0.35
+_HANGOVER_S = 0.35
 """A shorter pause belongs to the sentence."""
 
 _DECAY = 0.8
 """The share of the loudness that is kept with each look, every 50 ms."""
 
-_AHEAD = 6.0
+_HYSTERESIS_DB = 6.0
 """How many dB louder somebody must be to replace another person."""
 
 Key = TypeVar("Key", bound=Hashable)
 
 
-class Voice:
+class VoiceActivity:
     """The voice activity of one microphone."""
 
     def __init__(self) -> None:
@@ -27,26 +27,28 @@ class Voice:
         """Smoothed loudness above silence, in dB."""
         self.spoke_at = float("-inf")
 
-    def look(self, peak: int, now: float) -> bool:
+    def update(self, peak: int, now: float) -> bool:
         """Update the state, and return whether `speaking` changed.
 
         `peak` is the loudest level since the last look, or 127 if nothing arrived.
         """
         self.score = max(127.0 - peak, self.score * _DECAY)
-        if peak <= LOUD:
+        if peak <= SPEECH_LEVEL:
             self.spoke_at = now
-        speaking = now - self.spoke_at < _HANG_S
+        speaking = now - self.spoke_at < _HANGOVER_S
         changed = speaking != self.speaking
         self.speaking = speaking
         return changed
 
 
-def loudest(voices: Iterable[tuple[Key, Voice]], most: int, before: set[Key]) -> set[Key]:
-    """Return the `most` people who are heard. Somebody clearly louder replaces one of those
+def select_loudest(
+    voices: Iterable[tuple[Key, VoiceActivity]], limit: int, before: set[Key]
+) -> set[Key]:
+    """Return the `limit` people who are heard. Somebody clearly louder replaces one of those
     `before`."""
 
-    def rank(each: tuple[Key, Voice]) -> tuple[float, float]:
-        key, voice = each
-        return voice.score + (_AHEAD if key in before else 0.0), voice.spoke_at
+    def rank(entry: tuple[Key, VoiceActivity]) -> tuple[float, float]:
+        key, voice = entry
+        return voice.score + (_HYSTERESIS_DB if key in before else 0.0), voice.spoke_at
 
-    return {key for key, _ in sorted(voices, key=rank, reverse=True)[:most]}
+    return {key for key, _ in sorted(voices, key=rank, reverse=True)[:limit]}

@@ -5,9 +5,9 @@
 
 import struct
 
-from hearth.sfu.rtp import newer
+from hearth.sfu.rtp import is_newer
 
-_MOST = 400
+_MAX_PACKETS = 400
 """Maximum packets in one report."""
 
 _TICK_S = 0.00025
@@ -15,7 +15,7 @@ _REFERENCE_TICKS = 256
 """The reference time counts in steps of 64 ms."""
 
 
-class Arrivals:
+class TwccRecorder:
     """The arrivals since the last report. Pure."""
 
     def __init__(self) -> None:
@@ -27,12 +27,12 @@ class Arrivals:
         """Note the arrival of a packet by its transport-wide number."""
         if self._base is None:
             self._base = sequence
-        elif newer(self._base, sequence):
+        elif is_newer(self._base, sequence):
             # The last report said already that this packet is lost.
             return
-        if len(self._seen) < _MOST and (sequence - self._base) & 0xFFFF < _MOST:
+        if len(self._seen) < _MAX_PACKETS and (sequence - self._base) & 0xFFFF < _MAX_PACKETS:
             self._seen.setdefault(sequence, now)
-        elif len(self._seen) < _MOST:
+        elif len(self._seen) < _MAX_PACKETS:
             # No report can span such a gap, so counting starts again after it.
             self._seen = {sequence: now}
             self._base = sequence

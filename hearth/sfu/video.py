@@ -6,61 +6,68 @@ import secrets
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
-from hearth.core.ports.voice import Kind
+from hearth.core.voice.ports import MediaKind
 from hearth.sfu import rtcp
-from hearth.sfu.codecs import LEVEL_ZEROES, NOTHING, PEEKS, PICTURES, Peek, renumbered
-from hearth.sfu.numbering import Numbers, step_forward
-from hearth.sfu.reception import Reception
+from hearth.sfu.audio import VIDEO_HZ, TrackPublisher
+from hearth.sfu.codecs import (
+    NO_INFO,
+    PAYLOAD_PARSERS,
+    PICTURE_ID_MODULUS,
+    TL0_INDEX_MODULUS,
+    PayloadInfo,
+    renumber_vp8,
+)
+from hearth.sfu.numbering import SequenceRewriter, choose_offset
+from hearth.sfu.reception import ReceiveStats
 from hearth.sfu.rtp import (
-    SEQUENCES,
-    TIMESTAMPS,
+    SEQUENCE_MODULUS,
+    TIMESTAMP_MODULUS,
     VIDEO_TAIL,
-    Layout,
-    Packet,
-    head,
-    newer,
+    PacketLayout,
+    RtpPacket,
+    is_newer,
+    pack_header,
     send_time,
 )
-from hearth.sfu.slot import Slot, Viewer
-from hearth.sfu.track import VIDEO_HZ, Publisher
+from hearth.sfu.slot import ReceiveSlot, Viewer
 
 if TYPE_CHECKING:
-    from hearth.sfu.forward import Fan, FanTarget
+    from hearth.sfu.fanout import Fanout, FanoutTarget
 
-RING = 1024
+HISTORY_SIZE = 1024
 """Maximum packets per layer that are kept to be sent again: a second of the fastest video."""
 
-RING_S = 1.0
+HISTORY_TTL_S = 1.0
 """How long packets are kept. Older ones arrive too late to help."""
 
-KEYFRAME_S = 0.5
+KEYFRAME_INTERVAL_S = 0.5
 """Minimum time between two requests for a keyframe."""
 
-RESENDS = 6
+MAX_RETRANSMITS = 6
 """Maximum retransmissions of a packet to one viewer. With three, 5% loss causes freezes."""
 
-_FRAME = VIDEO_HZ // 30
+_FRAME_TICKS = VIDEO_HZ // 30
 _MAX_PADDING_PACKETS = 200
 _PACKET_OVERHEAD = 60
 """Approximate bytes of a packet besides its payload."""
 
-_RATE_S = 0.5
-_RUNNING_S = 1.0
+_RATE_WINDOW_S = 0.5
+_ACTIVE_TIMEOUT_S = 1.0
 
 
-class Kept(NamedTuple):
+class CachedPacket(NamedTuple):
     """A packet with the room's numbers."""
 
     sequence: int
     timestamp: int
     marker: bool
     payload: bytes
-    peek: Peek
+    peek: PayloadInfo
     at: float
     """When it arrived."""
 
 
-class Shift(NamedTuple):
+class NumberOffsets(NamedTuple):
     """Differences between a viewer's numbers and those of the layer."""
 
     sequence: int = 0
@@ -69,26 +76,26 @@ class Shift(NamedTuple):
     level: int = 0
 
 
-class Piece(NamedTuple):
+class LayerSpan(NamedTuple):
     """A run of packets that one viewer got from one layer."""
 
     first: int
     """The viewer's sequence number of its first packet."""
-    layer: Layer
-    shift: Shift
+    layer: VideoLayer
+    shift: NumberOffsets
 
 
-class VideoSlot(Slot):
+class VideoSlot(ReceiveSlot):
     """A slot that shows video."""
 
     def __init__(self, viewer: Viewer, mid: str, ssrc: int, rtx: int) -> None:
         super().__init__(viewer, "video", mid, ssrc, rtx)
-        self.layer: Layer | None = None
+        self.layer: VideoLayer | None = None
         """The layer that it shows."""
-        self.next_layer: Layer | None = None
+        self.next_layer: VideoLayer | None = None
         """The layer that it changes to at that layer's next keyframe."""
-        self.shift = Shift()
-        self.pieces: list[Piece] = []
+        self.shift = NumberOffsets()
+        self.spans: list[LayerSpan] = []
         self.last_timestamp: int | None = None
         self.last_picture: int | None = None
         self.last_level: int | None = None
@@ -97,7 +104,7 @@ class VideoSlot(Slot):
         """Sequence number → how often that packet was sent again."""
 
 
-class Layer:
+class VideoLayer:
     """One encoding of the video. Without simulcast there is only one."""
 
     def __init__(self, track: VideoTrack, rid: str, rank: int) -> None:
@@ -107,10 +114,10 @@ class Layer:
         """0 is the smallest picture."""
         self.ssrc = 0
         self.codec = ""
-        self.reception: Reception | None = None
+        self.reception: ReceiveStats | None = None
         """How its packets arrive; None while its source is unknown."""
-        self.numbers = Numbers(VIDEO_HZ, RING)
-        self.ring: list[Kept | None] = [None] * RING
+        self.rewriter = SequenceRewriter(VIDEO_HZ, HISTORY_SIZE)
+        self.ring: list[CachedPacket | None] = [None] * HISTORY_SIZE
         self.packets = 0
         self.octets = 0
         self.height = 0
@@ -122,8 +129,8 @@ class Layer:
         self.live: list[VideoSlot] = []
         self.waiting: list[VideoSlot] = []
         """Slots that change to this layer at its next keyframe."""
-        self._fans: list[tuple[Shift, Layout, Fan]] = []
-        self._alone: list[tuple[VideoSlot, Layout]] = []
+        self._fanouts: list[tuple[NumberOffsets, PacketLayout, Fanout]] = []
+        self._unbatched: list[tuple[VideoSlot, PacketLayout]] = []
         self.keyframe = 0
         """The sequence number at which the newest keyframe begins."""
         self._keyframe_wanted = False
@@ -132,70 +139,74 @@ class Layer:
         self._last_picture = 0
         self._last_level = 0
         self._counted = (0, 0.0)
-        self.forgotten: int | None = None
+        self.last_evicted: int | None = None
         """The newest packet that was too old to keep."""
         self._oldest = 0
         """The place in the ring where the next old packet is looked for."""
 
-    def bind(self, ssrc: int, codec: str, reception: Reception) -> None:
+    def bind(self, ssrc: int, codec: str, reception: ReceiveStats) -> None:
         """Receive this layer from an SSRC."""
         self.ssrc = ssrc
         self.codec = codec
         self.reception = reception
-        self.ring = [None] * RING
+        self.ring = [None] * HISTORY_SIZE
 
     # Packets
 
-    def forward(self, packet: Packet, payload: bytes, now: float) -> None:
+    def forward(self, packet: RtpPacket, payload: bytes, now: float) -> None:
         """Send a packet to everyone who sees this layer."""
-        sequence, timestamp = self.numbers.map(packet.ssrc, packet.sequence, packet.timestamp, now)
-        peek = PEEKS[self.codec](payload) if payload else NOTHING
+        sequence, timestamp = self.rewriter.rewrite(
+            packet.ssrc, packet.sequence, packet.timestamp, now
+        )
+        info = PAYLOAD_PARSERS[self.codec](payload) if payload else NO_INFO
         self.packets += 1
         self.octets += len(payload)
         self.active_at = now
-        self.ring[sequence % RING] = Kept(sequence, timestamp, packet.marker, payload, peek, now)
-        self._forget_old(now)
-        if sequence != self.numbers.last:
+        self.ring[sequence % HISTORY_SIZE] = CachedPacket(
+            sequence, timestamp, packet.marker, payload, info, now
+        )
+        self._evict_old(now)
+        if sequence != self.rewriter.last:
             # A late packet is for viewers who already saw this layer when it was due.
-            if self.changed or newer(self._newest_start, sequence):
+            if self.changed or is_newer(self._newest_start, sequence):
                 return
         else:
-            if peek.picture_at:
-                self._last_picture = peek.picture
-            if peek.level_at:
-                self._last_level = peek.level
-            if peek.keyframe:
+            if info.picture_at:
+                self._last_picture = info.picture
+            if info.level_at:
+                self._last_level = info.level
+            if info.keyframe:
                 self._keyframe_wanted = False
                 self.keyframe = sequence
-                self.height = peek.height or self.height
+                self.height = info.height or self.height
                 for slot in self.waiting:
-                    self._enter(slot, sequence, timestamp, peek)
+                    self._attach(slot, sequence, timestamp, info)
                 self.waiting = []
             if self.changed:
-                self._make_fans()
+                self._build_fanouts()
         sent_at = send_time(now)
-        for shift, layout, fan in self._fans:
-            fan.send(
+        for shift, layout, fanout in self._fanouts:
+            fanout.send(
                 *self._build(
-                    packet.marker, sequence, timestamp, payload, peek, shift, layout, sent_at
+                    packet.marker, sequence, timestamp, payload, info, shift, layout, sent_at
                 )
             )
-        for slot, layout in self._alone:
+        for slot, layout in self._unbatched:
             start, rest = self._build(
-                packet.marker, sequence, timestamp, payload, peek, slot.shift, layout, sent_at
+                packet.marker, sequence, timestamp, payload, info, slot.shift, layout, sent_at
             )
             slot.viewer.send(start + slot.template(slot.ssrc, VIDEO_TAIL) + rest)
 
-    def _forget_old(self, now: float) -> None:
+    def _evict_old(self, now: float) -> None:
         """Release a few old packets with each new one, so that memory follows the bitrate."""
         for _ in range(4):
             old = self.ring[self._oldest]
             if old is not None:
-                if now - old.at < RING_S:
+                if now - old.at < HISTORY_TTL_S:
                     return
                 self.ring[self._oldest] = None
-                self.forgotten = old.sequence
-            self._oldest = (self._oldest + 1) % RING
+                self.last_evicted = old.sequence
+            self._oldest = (self._oldest + 1) % HISTORY_SIZE
 
     def _build(
         self,
@@ -203,49 +214,51 @@ class Layer:
         sequence: int,
         timestamp: int,
         payload: bytes,
-        peek: Peek,
-        shift: Shift,
-        layout: Layout,
+        info: PayloadInfo,
+        shift: NumberOffsets,
+        layout: PacketLayout,
         sent_at: bytes,
     ) -> tuple[bytes, bytes]:
         """Return the first eight bytes of a packet, and everything after the template."""
         if shift.picture or shift.level:
-            payload = renumbered(payload, peek, shift.picture, shift.level)
+            payload = renumber_vp8(payload, info, shift.picture, shift.level)
         if layout.extension_id is not None:
             payload = bytes((layout.extension_id << 4 | 2,)) + sent_at + payload
         return (
-            head(
+            pack_header(
                 marker,
                 layout.payload_type,
-                (sequence + shift.sequence) % SEQUENCES,
-                (timestamp + shift.timestamp) % TIMESTAMPS,
+                (sequence + shift.sequence) % SEQUENCE_MODULUS,
+                (timestamp + shift.timestamp) % TIMESTAMP_MODULUS,
             ),
             payload,
         )
 
     # Viewers
 
-    def _enter(self, slot: VideoSlot, sequence: int, timestamp: int, peek: Peek) -> None:
+    def _attach(self, slot: VideoSlot, sequence: int, timestamp: int, info: PayloadInfo) -> None:
         """Show this layer in a slot from this keyframe on."""
         if slot.layer is not None:
-            slot.layer.leave(slot)
+            slot.layer.detach(slot)
         if slot.last is None:
-            shift = Shift(step_forward(None, sequence))
+            shift = NumberOffsets(choose_offset(None, sequence))
         else:
             picture = level = late = 0
-            if slot.last_timestamp is not None and not newer(
-                timestamp, slot.last_timestamp, TIMESTAMPS
+            if slot.last_timestamp is not None and not is_newer(
+                timestamp, slot.last_timestamp, TIMESTAMP_MODULUS
             ):
-                late = (slot.last_timestamp + _FRAME - timestamp) % TIMESTAMPS
-            if slot.last_picture is not None and peek.picture_at:
-                picture = (slot.last_picture + 1 - peek.picture) % PICTURES
-            if slot.last_level is not None and peek.level_at:
-                level = (slot.last_level + 1 - peek.level) % LEVEL_ZEROES
-            shift = Shift((slot.last + 1 - sequence) % SEQUENCES, late, picture, level)
+                late = (slot.last_timestamp + _FRAME_TICKS - timestamp) % TIMESTAMP_MODULUS
+            if slot.last_picture is not None and info.picture_at:
+                picture = (slot.last_picture + 1 - info.picture) % PICTURE_ID_MODULUS
+            if slot.last_level is not None and info.level_at:
+                level = (slot.last_level + 1 - info.level) % TL0_INDEX_MODULUS
+            shift = NumberOffsets(
+                (slot.last + 1 - sequence) % SEQUENCE_MODULUS, late, picture, level
+            )
         slot.shift = shift
-        slot.pieces = [
-            *slot.pieces[-3:],
-            Piece((sequence + shift.sequence) % SEQUENCES, self, shift),
+        slot.spans = [
+            *slot.spans[-3:],
+            LayerSpan((sequence + shift.sequence) % SEQUENCE_MODULUS, self, shift),
         ]
         slot.layer = self
         if slot.next_layer is self:
@@ -257,23 +270,25 @@ class Layer:
         self._newest_start = sequence
         self.changed = True
 
-    def leave(self, slot: VideoSlot) -> None:
+    def detach(self, slot: VideoSlot) -> None:
         """Stop showing this layer in a slot, and note the numbers that the next one continues."""
         self.live.remove(slot)
         self.changed = True
         slot.layer = None
         shift = slot.shift
-        if slot.stop() and self.numbers.last is not None:
-            slot.last = (self.numbers.last + shift.sequence) % SEQUENCES
-            slot.last_timestamp = (self.numbers.last_timestamp + shift.timestamp) % TIMESTAMPS
-            slot.last_picture = (self._last_picture + shift.picture) % PICTURES
-            slot.last_level = (self._last_level + shift.level) % LEVEL_ZEROES
+        if slot.stop() and self.rewriter.last is not None:
+            slot.last = (self.rewriter.last + shift.sequence) % SEQUENCE_MODULUS
+            slot.last_timestamp = (
+                self.rewriter.last_timestamp + shift.timestamp
+            ) % TIMESTAMP_MODULUS
+            slot.last_picture = (self._last_picture + shift.picture) % PICTURE_ID_MODULUS
+            slot.last_level = (self._last_level + shift.level) % TL0_INDEX_MODULUS
 
-    def _make_fans(self) -> None:
+    def _build_fanouts(self) -> None:
         """Group the viewers whose packets can be sent together."""
         self.changed = False
-        self._fans, self._alone = [], []
-        groups: dict[tuple[Shift, Layout], list[tuple[VideoSlot, FanTarget]]] = {}
+        self._fanouts, self._unbatched = [], []
+        groups: dict[tuple[NumberOffsets, PacketLayout], list[tuple[VideoSlot, FanoutTarget]]] = {}
         for slot in self.live:
             viewer = slot.viewer
             if not viewer.ready:
@@ -285,34 +300,36 @@ class Layer:
             if viewer.batched:
                 groups.setdefault((slot.shift, layout), []).append((slot, target))
             else:
-                self._alone.append((slot, layout))
+                self._unbatched.append((slot, layout))
         for (shift, layout), targets in groups.items():
-            for fan in targets[0][0].viewer.sender.fans([target for _, target in targets]):
-                self._fans.append((shift, layout, fan))
+            for fanout in targets[0][0].viewer.sender.build_fanouts(
+                [target for _, target in targets]
+            ):
+                self._fanouts.append((shift, layout, fanout))
 
     # Keyframes and bitrates
 
-    def want_keyframe(self, now: float) -> None:
+    def request_keyframe(self, now: float) -> None:
         """Request a keyframe. Requests are merged, and sent twice a second at most."""
         self._keyframe_wanted = True
         self.tick(now)
 
-    def lacks(self, sequence: int) -> bool:
+    def is_unrecoverable(self, sequence: int) -> bool:
         """Return whether a packet is gone that viewers need to decode the current video."""
-        gone = self.forgotten is not None and not newer(sequence, self.forgotten)
-        return gone and newer(sequence, self.keyframe)
+        evicted = self.last_evicted is not None and not is_newer(sequence, self.last_evicted)
+        return evicted and is_newer(sequence, self.keyframe)
 
     def tick(self, now: float) -> None:
         """Request a keyframe if one is wanted and due, and measure the bitrate."""
         if (
             self._keyframe_wanted
             and self.ssrc
-            and now - self._keyframe_at >= KEYFRAME_S
+            and now - self._keyframe_at >= KEYFRAME_INTERVAL_S
             and self.track.send_rtcp(rtcp.pli(self.track.publisher.ssrc, self.ssrc))
         ):
             self._keyframe_at = now
         octets, at = self._counted
-        if now - at >= _RATE_S:
+        if now - at >= _RATE_WINDOW_S:
             if at:
                 rate = (self.octets - octets) * 8 / (now - at)
                 self.bitrate = rate if not self.bitrate else (self.bitrate + rate) / 2
@@ -321,21 +338,21 @@ class Layer:
 
     def _advance_marks(self) -> None:
         """Keep remembered sequence numbers recent. After half a wrap they would look new."""
-        if self.numbers.last is None:
+        if self.rewriter.last is None:
             return
-        horizon = (self.numbers.last - SEQUENCES // 4) % SEQUENCES
-        if newer(horizon, self._newest_start):
+        horizon = (self.rewriter.last - SEQUENCE_MODULUS // 4) % SEQUENCE_MODULUS
+        if is_newer(horizon, self._newest_start):
             self._newest_start = horizon
-        if newer(horizon, self.keyframe):
+        if is_newer(horizon, self.keyframe):
             self.keyframe = horizon
         for slot in self.live:
-            first = (horizon + slot.shift.sequence) % SEQUENCES
-            if newer(first, slot.pieces[-1].first):
-                slot.pieces = [Piece(first, self, slot.shift)]
+            first = (horizon + slot.shift.sequence) % SEQUENCE_MODULUS
+            if is_newer(first, slot.spans[-1].first):
+                slot.spans = [LayerSpan(first, self, slot.shift)]
 
-    def running(self, now: float) -> bool:
+    def is_active(self, now: float) -> bool:
         """Return whether its packets arrive."""
-        return now - self.active_at < _RUNNING_S
+        return now - self.active_at < _ACTIVE_TIMEOUT_S
 
 
 class VideoTrack:
@@ -343,13 +360,13 @@ class VideoTrack:
 
     def __init__(
         self,
-        publisher: Publisher,
+        publisher: TrackPublisher,
         mid: str,
         rids: Sequence[str],
         send_rtcp: Callable[[bytes], bool],
     ) -> None:
         self.publisher = publisher
-        self.kind: Kind = "video"
+        self.kind: MediaKind = "video"
         self.ssrc = secrets.randbits(31) | 1
         self.mid = mid
         self.send_rtcp = send_rtcp
@@ -357,7 +374,7 @@ class VideoTrack:
         self.slots: list[VideoSlot] = []
         self.demand = -1
         """The best quality that any viewer wants, as the publisher was told."""
-        self.layers = [Layer(self, rid, rank) for rank, rid in enumerate(rids or ("",))]
+        self.layers = [VideoLayer(self, rid, rank) for rank, rid in enumerate(rids or ("",))]
 
     @property
     def changed(self) -> bool:
@@ -369,12 +386,12 @@ class VideoTrack:
         for layer in self.layers:
             layer.changed = layer.changed or value
 
-    def forward(self, layer: Layer, packet: Packet, payload: bytes, now: float) -> None:
+    def forward(self, layer: VideoLayer, packet: RtpPacket, payload: bytes, now: float) -> None:
         """Send a packet of a layer to everyone who sees it."""
-        if self.publisher.may.video_in:
+        if self.publisher.permissions.video_in:
             layer.forward(packet, payload, now)
 
-    def repair(self, layer: Layer, packet: Packet, payload: bytes, now: float) -> None:
+    def repair(self, layer: VideoLayer, packet: RtpPacket, payload: bytes, now: float) -> None:
         """Forward a packet that was sent again, if it fills a gap.
 
         Browsers also send old packets again to measure their bandwidth.
@@ -383,39 +400,39 @@ class VideoTrack:
         if len(payload) < 3 or reception is None:
             return
         sequence = payload[0] << 8 | payload[1]
-        if not reception.misses(sequence):
+        if not reception.is_missing(sequence):
             return
         reception.count(sequence, packet.timestamp, now)
         original = packet._replace(ssrc=layer.ssrc, sequence=sequence)
         self.forward(layer, original, payload[2:], now)
 
-    def add(self, slot: Slot) -> None:
-        """Let a slot receive it. `show` chooses the layer."""
+    def add(self, slot: ReceiveSlot) -> None:
+        """Let a slot receive it. `select_layer` chooses the layer."""
         assert isinstance(slot, VideoSlot)
         self.slots.append(slot)
 
-    def drop(self, slot: Slot) -> None:
+    def drop(self, slot: ReceiveSlot) -> None:
         """Stop sending to a slot."""
         assert isinstance(slot, VideoSlot)
         self.slots.remove(slot)
-        self.show(slot, None, 0.0)
+        self.select_layer(slot, None, 0.0)
 
-    def silence(self) -> None:
+    def reset_receivers(self) -> None:
         """Choose its receivers again at its next packet."""
         self.changed = True
 
-    def show(self, slot: VideoSlot, layer: Layer | None, now: float) -> None:
+    def select_layer(self, slot: VideoSlot, layer: VideoLayer | None, now: float) -> None:
         """Change a slot to a layer at its next keyframe. With None it shows nothing at once."""
         if slot.next_layer is not None and slot.next_layer is not layer:
             slot.next_layer.waiting.remove(slot)
             slot.next_layer = None
         if layer is None:
             if slot.layer is not None:
-                slot.layer.leave(slot)
+                slot.layer.detach(slot)
         elif layer is not slot.layer and slot.next_layer is None:
             slot.next_layer = layer
             layer.waiting.append(slot)
-            layer.want_keyframe(now)
+            layer.request_keyframe(now)
 
     def resend(self, slot: VideoSlot, sequences: list[int], now: float) -> None:
         """Send again the packets that a viewer asks for, if they are still kept."""
@@ -424,22 +441,22 @@ class VideoTrack:
             return
         for sequence in sequences:
             times = slot.resent.get(sequence, 0)
-            piece = next(
-                (each for each in reversed(slot.pieces) if not newer(each.first, sequence)), None
+            span = next(
+                (span for span in reversed(slot.spans) if not is_newer(span.first, sequence)), None
             )
-            if piece is None:
+            if span is None:
                 continue
-            original = (sequence - piece.shift.sequence) % SEQUENCES
-            kept = piece.layer.ring[original % RING]
-            if times >= RESENDS or kept is None or kept.sequence != original:
-                if slot.layer is piece.layer and piece.layer.lacks(original):
+            original = (sequence - span.shift.sequence) % SEQUENCE_MODULUS
+            cached = span.layer.ring[original % HISTORY_SIZE]
+            if times >= MAX_RETRANSMITS or cached is None or cached.sequence != original:
+                if slot.layer is span.layer and span.layer.is_unrecoverable(original):
                     # Only a keyframe lets the viewer continue.
-                    piece.layer.want_keyframe(now)
+                    span.layer.request_keyframe(now)
                 continue
             slot.resent[sequence] = times + 1
-            while len(slot.resent) > RING:
+            while len(slot.resent) > HISTORY_SIZE:
                 del slot.resent[next(iter(slot.resent))]
-            self._resend(slot, piece, kept, codec[1], now)
+            self._resend(slot, span, cached, codec[1], now)
 
     def pad(self, slot: VideoSlot, octets: float, now: float) -> float:
         """Send a viewer packets that it already has, newest first, to try a higher bitrate.
@@ -448,34 +465,36 @@ class VideoTrack:
         """
         layer = slot.layer
         codec = None if layer is None else slot.codecs.get(layer.codec)
-        if layer is None or codec is None or codec[1] is None or layer.numbers.last is None:
+        if layer is None or codec is None or codec[1] is None or layer.rewriter.last is None:
             return octets
-        piece = slot.pieces[-1]
-        number = layer.numbers.last
+        span = slot.spans[-1]
+        number = layer.rewriter.last
         for _ in range(_MAX_PADDING_PACKETS):
-            kept = layer.ring[number % RING]
-            if octets <= 0 or kept is None or kept.sequence != number:
+            cached = layer.ring[number % HISTORY_SIZE]
+            if octets <= 0 or cached is None or cached.sequence != number:
                 break
-            if newer(piece.first, (number + piece.shift.sequence) % SEQUENCES):
+            if is_newer(span.first, (number + span.shift.sequence) % SEQUENCE_MODULUS):
                 break
-            self._resend(slot, piece, kept, codec[1], now)
-            octets -= len(kept.payload) + _PACKET_OVERHEAD
-            number = (number - 1) % SEQUENCES
+            self._resend(slot, span, cached, codec[1], now)
+            octets -= len(cached.payload) + _PACKET_OVERHEAD
+            number = (number - 1) % SEQUENCE_MODULUS
         return octets
 
     @staticmethod
-    def _resend(slot: VideoSlot, piece: Piece, kept: Kept, payload_type: int, now: float) -> None:
+    def _resend(
+        slot: VideoSlot, span: LayerSpan, cached: CachedPacket, payload_type: int, now: float
+    ) -> None:
         """Send one packet again, in the form of RFC 4588."""
-        shift, payload = piece.shift, kept.payload
-        sequence = (kept.sequence + shift.sequence) % SEQUENCES
+        shift, payload = span.shift, cached.payload
+        sequence = (cached.sequence + shift.sequence) % SEQUENCE_MODULUS
         if shift.picture or shift.level:
-            payload = renumbered(payload, kept.peek, shift.picture, shift.level)
+            payload = renumber_vp8(payload, cached.peek, shift.picture, shift.level)
         payload = sequence.to_bytes(2, "big") + payload
         if slot.tail_id is not None:
             payload = bytes((slot.tail_id << 4 | 2,)) + send_time(now) + payload
-        slot.rtx_sequence = (slot.rtx_sequence + 1) % SEQUENCES
-        timestamp = (kept.timestamp + shift.timestamp) % TIMESTAMPS
-        start = head(kept.marker, payload_type, slot.rtx_sequence, timestamp)
+        slot.rtx_sequence = (slot.rtx_sequence + 1) % SEQUENCE_MODULUS
+        timestamp = (cached.timestamp + shift.timestamp) % TIMESTAMP_MODULUS
+        start = pack_header(cached.marker, payload_type, slot.rtx_sequence, timestamp)
         slot.viewer.send(start + slot.template(slot.rtx, VIDEO_TAIL) + payload)
 
     def tick(self, now: float) -> None:

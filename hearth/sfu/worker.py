@@ -16,80 +16,80 @@ from collections.abc import Callable, Mapping
 
 import msgspec
 
-from hearth.core.ports.voice import Kind, MediaPeer, Stream
-from hearth.edge import logs
-from hearth.edge.loop import run_loop
-from hearth.edge.memory import calm, settle, trimmer
-from hearth.edge.parent import end_with
+from hearth.core.voice.ports import MediaKind, MediaPeer, PublishedStream
 from hearth.sfu import control
-from hearth.sfu.media import MediaServer, configure
+from hearth.sfu.media import InProcessMedia, configure
 from hearth.sfu.room import Peer
 from hearth.sfu.sfu import Sfu
+from hearth.util import logs
+from hearth.util.loop import run_loop
+from hearth.util.memory import collect_and_freeze, load_malloc_trim, tune_gc
+from hearth.util.parent_process import exit_with_parent
 
 logger = logging.getLogger(__name__)
 
-PULSE_S = 1.0
-SETTLE_PULSES, TRIM_PULSES = 5, 60
+HEARTBEAT_INTERVAL_S = 1.0
+HEARTBEATS_PER_GC, HEARTBEATS_PER_TRIM = 5, 60
 
 
-class Desk:
+class MediaWorker:
     """Executes the server's orders, and reports events to it as the media server's listener."""
 
-    def __init__(self, say: Callable[[control.Word], None]) -> None:
-        self.say = say
+    def __init__(self, send: Callable[[control.ControlEvent], None]) -> None:
+        self.send = send
         self.sfu = Sfu(self)
-        self.media = MediaServer(self.sfu)
+        self.media = InProcessMedia(self.sfu)
         self._peers: dict[int, Peer] = {}
         self._numbers: dict[MediaPeer, int] = {}
-        self._known: dict[int, tuple[Stream, ...]] = {}
+        self._reported: dict[int, tuple[PublishedStream, ...]] = {}
         """The streams of each peer that the server knows."""
 
-    async def obey(self, order: control.Order) -> None:
+    async def handle(self, request: control.ControlRequest) -> None:
         """Execute an order. An error disconnects only the peer that the order is about."""
-        if isinstance(order, control.Begin):
+        if isinstance(request, control.Begin):
             return
         try:
-            await self._obey(order)
+            await self._execute(request)
         except Exception as error:
             if not isinstance(error, ValueError):
-                logger.exception("order failed order=%s", type(order).__name__)
-            if isinstance(order, control.Expect | control.Select | control.Offer | control.Check):
-                why = str(error) if isinstance(error, ValueError) else "It failed."
-                self.say(control.Answer(order.ask, why, refused=True))
-            elif order.peer in self._peers:
-                self.say(control.Lost(order.peer, "failed"))
-        self._refresh(order.peer)
+                logger.exception("order failed order=%s", type(request).__name__)
+            if isinstance(request, control.Expect | control.Select | control.Offer | control.Check):
+                reason = str(error) if isinstance(error, ValueError) else "It failed."
+                self.send(control.Answer(request.ask, reason, refused=True))
+            elif request.peer in self._peers:
+                self.send(control.Lost(request.peer, "failed"))
+        self._refresh(request.peer)
 
-    async def _obey(self, order: control.Order) -> None:
-        if isinstance(order, control.Join):
-            peer = self.sfu.join(order.room_id, order.user_id, order.may, order.ssrc)
-            self._peers[order.peer] = peer
-            self._numbers[peer] = order.peer
+    async def _execute(self, request: control.ControlRequest) -> None:
+        if isinstance(request, control.Join):
+            peer = self.sfu.join(request.room_id, request.user_id, request.may, request.ssrc)
+            self._peers[request.peer] = peer
+            self._numbers[peer] = request.peer
             return
-        if isinstance(order, control.Check):
-            self.say(control.Answer(order.ask, routes=tuple(await self.media.check())))
+        if isinstance(request, control.Check):
+            self.send(control.Answer(request.ask, routes=tuple(await self.media.probe_routes())))
             return
-        assert not isinstance(order, control.Begin)
-        peer = self._peers.get(order.peer)
+        assert not isinstance(request, control.Begin)
+        peer = self._peers.get(request.peer)
         if peer is None:
             raise ValueError("The connection is closed.")
-        if isinstance(order, control.Allow):
-            peer.allow(order.may)
-        elif isinstance(order, control.Expect):
-            await self.media.expect(peer, order.ip)
-            self.say(control.Answer(order.ask))
-        elif isinstance(order, control.Select):
-            key = await self.media.select(peer, order.mode)
-            self.say(control.Answer(order.ask, key=key))
-        elif isinstance(order, control.Offer):
-            self.say(control.Answer(order.ask, await peer.offer(order.sdp)))
-        elif isinstance(order, control.Label):
-            peer.label(order.kinds)
-        elif isinstance(order, control.Want):
-            peer.want(order.others, order.wanted, order.pixels)
+        if isinstance(request, control.Allow):
+            peer.set_permissions(request.may)
+        elif isinstance(request, control.Expect):
+            await self.media.expect_bot(peer, request.ip)
+            self.send(control.Answer(request.ask))
+        elif isinstance(request, control.Select):
+            key = await self.media.select_mode(peer, request.mode)
+            self.send(control.Answer(request.ask, key=key))
+        elif isinstance(request, control.Offer):
+            self.send(control.Answer(request.ask, await peer.offer(request.sdp)))
+        elif isinstance(request, control.Label):
+            peer.label_streams(request.kinds)
+        elif isinstance(request, control.Want):
+            peer.set_subscriptions(request.others, request.wanted, request.pixels)
         else:
-            del self._peers[order.peer], self._numbers[peer]
-            self._known.pop(order.peer, None)
+            del self._peers[request.peer], self._numbers[peer]
+            self._reported.pop(request.peer, None)
             peer.close()
 
     def _refresh(self, number: int) -> None:
@@ -97,53 +97,55 @@ class Desk:
         peer = self._peers.get(number)
         if peer is not None:
             streams = tuple(peer.streams)
-            if streams != self._known.get(number):
-                self._known[number] = streams
-                self.say(control.Published(number, streams, quiet=True))
+            if streams != self._reported.get(number):
+                self._reported[number] = streams
+                self.send(control.Published(number, streams, quiet=True))
 
     # Events of the media server
 
-    def speaking(self, peer: MediaPeer, flags: int) -> None:
+    def on_speaking(self, peer: MediaPeer, flags: int) -> None:
         """See the port."""
         if (number := self._numbers.get(peer)) is not None:
-            self.say(control.Spoke(number, flags))
+            self.send(control.Spoke(number, flags))
 
-    def streams(self, peer: MediaPeer) -> None:
+    def on_streams_changed(self, peer: MediaPeer) -> None:
         """See the port."""
         if (number := self._numbers.get(peer)) is not None:
-            self._known[number] = tuple(peer.streams)
-            self.say(control.Published(number, self._known[number], quiet=False))
+            self._reported[number] = tuple(peer.streams)
+            self.send(control.Published(number, self._reported[number], quiet=False))
 
-    def mapped(self, peer: MediaPeer, mid: str, user_id: int | None, ssrc: int, kind: Kind) -> None:
+    def on_slot_mapped(
+        self, peer: MediaPeer, mid: str, user_id: int | None, ssrc: int, kind: MediaKind
+    ) -> None:
         """See the port."""
         if (number := self._numbers.get(peer)) is not None:
             for other in self.sfu.peers(peer.room_id) if user_id is not None else ():
                 if other.user_id == user_id and other in self._numbers:
                     self._refresh(self._numbers[other])
-            self.say(control.Mapped(number, mid, user_id, ssrc, kind))
+            self.send(control.Mapped(number, mid, user_id, ssrc, kind))
 
-    def lost(self, peer: MediaPeer, why: str) -> None:
+    def on_lost(self, peer: MediaPeer, reason: str) -> None:
         """See the port."""
         if (number := self._numbers.get(peer)) is not None:
-            self.say(control.Lost(number, why))
+            self.send(control.Lost(number, reason))
 
-    def crashed(self, peer: MediaPeer) -> None:
+    def on_crashed(self, peer: MediaPeer) -> None:
         """Never called here: only the server can tell that a process crashed."""
 
-    def demand(self, peer: MediaPeer, wanted: Mapping[int, int]) -> None:
+    def on_demand(self, peer: MediaPeer, wanted: Mapping[int, int]) -> None:
         """See the port."""
         if (number := self._numbers.get(peer)) is not None:
-            self.say(control.Demand(number, dict(wanted)))
+            self.send(control.Demand(number, dict(wanted)))
 
     # TCP connections
 
-    async def take(self, number: int, sock: socket.socket, first: bytes) -> None:
+    async def adopt_connection(self, number: int, sock: socket.socket, first: bytes) -> None:
         """Continue a TCP connection from which `first` was read already."""
 
         def left() -> None:
-            self.say(control.Parted(number))
+            self.send(control.Parted(number))
 
-        protocol = self.sfu.stream(left, first)
+        protocol = self.sfu.accept_tcp(left, first)
         if protocol is None:
             sock.close()
             left()
@@ -154,76 +156,80 @@ class Desk:
             sock.close()
             left()
 
-    def pulse(self) -> None:
+    def send_stats(self) -> None:
         """Report the state of the process."""
         (health,) = self.media.health()
-        self.say(
+        self.send(
             control.Pulse(
                 health.rooms, health.peers, health.lag_s, health.resident_bytes, health.drops
             )
         )
 
 
-async def serve(talk: socket.socket, udp: socket.socket, handed: socket.socket) -> None:
+async def serve(
+    control_socket: socket.socket, udp: socket.socket, handover_socket: socket.socket
+) -> None:
     """Carry media until the control socket ends."""
     loop = asyncio.get_running_loop()
-    reader, writer = await asyncio.open_connection(sock=talk)
+    reader, writer = await asyncio.open_connection(sock=control_socket)
 
-    def say(word: control.Word) -> None:
+    def send(event: control.ControlEvent) -> None:
         if not writer.is_closing():
-            writer.write(control.frame(word))
+            writer.write(control.encode_message(event))
 
-    desk = Desk(say)
-    taking: set[asyncio.Task[None]] = set()
+    worker = MediaWorker(send)
+    adoptions: set[asyncio.Task[None]] = set()
 
-    def come() -> None:
+    def on_handover() -> None:
         with contextlib.suppress(BlockingIOError):
-            data, descriptors, *_ = socket.recv_fds(handed, control.HANDED_BYTES, 1)
+            data, descriptors, *_ = socket.recv_fds(handover_socket, control.MAX_HANDOVER_BYTES, 1)
             if not data:
-                loop.remove_reader(handed)
+                loop.remove_reader(handover_socket)
             for descriptor in descriptors:
                 sock = socket.socket(fileno=descriptor)
                 sock.setblocking(False)
-                task = loop.create_task(desk.take(int.from_bytes(data[:8], "big"), sock, data[8:]))
-                taking.add(task)
-                task.add_done_callback(taking.discard)
+                task = loop.create_task(
+                    worker.adopt_connection(int.from_bytes(data[:8], "big"), sock, data[8:])
+                )
+                adoptions.add(task)
+                task.add_done_callback(adoptions.discard)
 
-    beating = None
+    heartbeat = None
     try:
-        begin = control.ORDERS.decode(await control.whole(reader))
+        begin = control.REQUEST_DECODER.decode(await control.read_message(reader))
         if not isinstance(begin, control.Begin):
             raise ValueError("The first order is no Begin.")
         logging.getLogger("hearth").setLevel(begin.level)
-        configure(desk.sfu, udp, begin.settings)
+        configure(worker.sfu, udp, begin.settings)
         # Load the WebRTC libraries now: the process was started because somebody is joining.
-        await desk.sfu.load()
-        loop.add_reader(handed, come)
-        calm()
-        settle()
-        beating = loop.create_task(_beat(desk))
+        await worker.sfu.load_webrtc()
+        loop.add_reader(handover_socket, on_handover)
+        tune_gc()
+        collect_and_freeze()
+        heartbeat = loop.create_task(_heartbeat_loop(worker))
         while True:
-            await desk.obey(control.ORDERS.decode(await control.whole(reader)))
+            await worker.handle(control.REQUEST_DECODER.decode(await control.read_message(reader)))
     except (EOFError, ConnectionError):
         pass
     except (msgspec.DecodeError, ValueError):
         logger.exception("invalid order")
     finally:
-        if beating is not None:
-            beating.cancel()
-        loop.remove_reader(handed)
-        await desk.media.close()
+        if heartbeat is not None:
+            heartbeat.cancel()
+        loop.remove_reader(handover_socket)
+        await worker.media.close()
         writer.close()
 
 
-async def _beat(desk: Desk) -> None:
-    trim, count = trimmer(), 0
+async def _heartbeat_loop(worker: MediaWorker) -> None:
+    trim, count = load_malloc_trim(), 0
     while True:
-        desk.pulse()
-        await asyncio.sleep(PULSE_S)
+        worker.send_stats()
+        await asyncio.sleep(HEARTBEAT_INTERVAL_S)
         count += 1
-        if count % SETTLE_PULSES == 0:
-            settle()
-        if count % TRIM_PULSES == 0:
+        if count % HEARTBEATS_PER_GC == 0:
+            collect_and_freeze()
+        if count % HEARTBEATS_PER_TRIM == 0:
             trim()
 
 
@@ -232,12 +238,12 @@ def main() -> None:
     for number in (signal.SIGTERM, signal.SIGINT):
         signal.signal(number, signal.SIG_IGN)
     faulthandler.enable()
-    talk, udp, handed, parent = map(int, sys.argv[1:])
+    control_socket, udp, handover_socket, parent = map(int, sys.argv[1:])
     # The server could die without closing the socket.
-    if not end_with(parent, serves_clients=True):
+    if not exit_with_parent(parent, serves_clients=True):
         return
     logs.setup("info")
-    sockets = [socket.socket(fileno=each) for each in (talk, udp, handed)]
+    sockets = [socket.socket(fileno=each) for each in (control_socket, udp, handover_socket)]
     for each in sockets:
         each.setblocking(False)
     run_loop(serve(*sockets))

@@ -1,1 +1,1 @@
-"""The stores. Each module implements a port of `hearth.core.ports`."""
+"""Storage drivers, which implement the ports in `hearth.core`."""

@@ -3,19 +3,28 @@
 import time
 from collections.abc import Callable
 
-from hearth.core.ports.failures import StorageAway, StorageFull, Unreachable, Unusable
-from hearth.core.retry import Failure
-from hearth.core.service_health import OUTAGE_S
+from hearth.core.ports.errors import (
+    StorageFullError,
+    StorageOpenError,
+    StorageUnavailableError,
+    StorageUnreachableError,
+)
+from hearth.core.retry import FailureKind
+from hearth.core.service_health import OUTAGE_THRESHOLD_S
 
 RECOVERY_S = 90.0
 """How long a refusal must stay away to count as fixed. Other statements can succeed meanwhile."""
 
 
-def classify(error: BaseException) -> Failure:
+def classify(error: BaseException) -> FailureKind:
     """Return what a store's error means."""
-    if isinstance(error, StorageAway | Unreachable):
+    if isinstance(error, StorageUnavailableError | StorageUnreachableError):
         return error.failure
-    return Failure.OPERATOR if isinstance(error, StorageFull | Unusable) else Failure.ITEM
+    return (
+        FailureKind.OPERATOR
+        if isinstance(error, StorageFullError | StorageOpenError)
+        else FailureKind.ITEM
+    )
 
 
 class StoreHealth:
@@ -30,7 +39,7 @@ class StoreHealth:
         self._outage: tuple[float, str] | None = None
         """When requests began to fail, and why. A success ends it."""
         self._failed_at = 0.0
-        self._refusal: tuple[float, str] | None = None
+        self._rejection: tuple[float, str] | None = None
         """When a request last failed for a reason that the operator must fix, and why."""
 
     def succeeded(self) -> None:
@@ -40,25 +49,25 @@ class StoreHealth:
     def failed(self, error: BaseException) -> None:
         """Record a failed request."""
         failure, now = classify(error), self._now()
-        if failure is Failure.ITEM:
+        if failure is FailureKind.ITEM:
             return
         self._failed_at = now
-        if failure is Failure.OPERATOR:
-            self._refusal = now, self._refused(now) or str(error)
+        if failure is FailureKind.OPERATOR:
+            self._rejection = now, self._active_rejection(now) or str(error)
         if self._outage is None:
             self._outage = now, str(error)
 
     def problem(self) -> str | None:
         """Return the text of the alert that is due, if there is one."""
         outage = self._outage
-        if refusal := self._refused(self._now()):
-            return refusal
+        if rejection := self._active_rejection(self._now()):
+            return rejection
         # One failure on an idle server proves no outage.
-        return outage[1] if outage and self._failed_at - outage[0] >= OUTAGE_S else None
+        return outage[1] if outage and self._failed_at - outage[0] >= OUTAGE_THRESHOLD_S else None
 
-    def _refused(self, now: float) -> str | None:
-        outage, refusal = self._outage, self._refusal
-        if refusal is None:
+    def _active_rejection(self, now: float) -> str | None:
+        outage, rejection = self._outage, self._rejection
+        if rejection is None:
             return None
-        still_failing = outage is not None and outage[0] <= refusal[0]
-        return refusal[1] if still_failing or now - refusal[0] < RECOVERY_S else None
+        still_failing = outage is not None and outage[0] <= rejection[0]
+        return rejection[1] if still_failing or now - rejection[0] < RECOVERY_S else None

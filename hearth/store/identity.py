@@ -8,41 +8,49 @@ from pathlib import Path
 
 from msgspec import Struct
 
-from hearth.core.ports.backups import KEY, MESSAGES, METADATA
-from hearth.core.ports.failures import Unusable
-from hearth.store.copying import flush
-from hearth.store.file_place import Owned, keep_place, known_place
-from hearth.store.whole import CLUSTERED, ELSEWHERE
+from hearth.core.backups.manifest import KEY_FILE, MESSAGES_FILE, METADATA_FILE
+from hearth.core.ports.errors import StorageOpenError
+from hearth.store.data_directory import CASSANDRA_ID_FILE, POSTGRES_ID_FILE
+from hearth.store.files.bucket_claim import BucketClaim, read_bucket_claim, save_bucket_claim
+from hearth.store.filesystem import fsync_dir
 
 
-class Identity(Struct, frozen=True):
+class ServerIdentity(Struct, frozen=True):
     """The secret key of a server, and the IDs that its database, keyspace and bucket have."""
 
     key: bytes
     metadata: bytes
     messages: bytes
-    files: Owned
+    files: BucketClaim
 
 
-def identity_of(data: Path) -> Identity | None:
+def read_identity(data: Path) -> ServerIdentity | None:
     """Return the identity of a data directory, or None if no server used it with these engines."""
-    files = known_place(data)
-    key, metadata, messages = (_content(data / name) for name in (KEY, ELSEWHERE, CLUSTERED))
+    files = read_bucket_claim(data)
+    key, metadata, messages = (
+        _read_or_empty(data / name) for name in (KEY_FILE, POSTGRES_ID_FILE, CASSANDRA_ID_FILE)
+    )
     if files is None or not (key and metadata and messages):
         return None
-    return Identity(key, metadata, messages, files)
+    return ServerIdentity(key, metadata, messages, files)
 
 
-def adopt(data: Path, identity: Identity, files: str) -> None:
+def adopt_identity(data: Path, identity: ServerIdentity, files: str) -> None:
     """Let a data directory belong to the server with this identity. `files` is the setting.
 
-    Raises `Unusable` if the directory belongs to another server.
+    Raises `StorageOpenError` if the directory belongs to another server.
     """
-    parts = {KEY: identity.key, CLUSTERED: identity.messages, ELSEWHERE: identity.metadata}
-    known = {name: _content(data / name) for name in parts}
-    on_disk = (data / METADATA).exists() or ((data / MESSAGES).exists() and not known[CLUSTERED])
+    parts = {
+        KEY_FILE: identity.key,
+        CASSANDRA_ID_FILE: identity.messages,
+        POSTGRES_ID_FILE: identity.metadata,
+    }
+    known = {name: _read_or_empty(data / name) for name in parts}
+    on_disk = (data / METADATA_FILE).exists() or (
+        (data / MESSAGES_FILE).exists() and not known[CASSANDRA_ID_FILE]
+    )
     if on_disk or any(content and content != parts[name] for name, content in known.items()):
-        raise Unusable(
+        raise StorageOpenError(
             f"{data.absolute()} belongs to another server than the cluster. Name an empty directory"
             " in data in section [server], or another database in metadata in section [storage]."
         )
@@ -50,12 +58,12 @@ def adopt(data: Path, identity: Identity, files: str) -> None:
     for name, content in parts.items():
         if not known[name]:
             _write(data / name, content)
-    if known_place(data) != identity.files and identity.files.place == files:
-        keep_place(data, identity.files)
-    flush(data)
+    if read_bucket_claim(data) != identity.files and identity.files.place == files:
+        save_bucket_claim(data, identity.files)
+    fsync_dir(data)
 
 
-def _content(path: Path) -> bytes:
+def _read_or_empty(path: Path) -> bytes:
     return path.read_bytes() if path.exists() else b""
 
 

@@ -4,14 +4,14 @@ import fcntl
 import os
 from pathlib import Path
 
-from hearth.core.ports.failures import Unusable
+from hearth.core.ports.errors import StorageOpenError
 
 
-class AlreadyRunning(Exception):
+class AlreadyRunningError(Exception):
     """Another process has the data directory."""
 
 
-def lock(data: Path, name: str = "lock") -> int:
+def lock_directory(data: Path, name: str = "lock") -> int:
     """Lock the data directory for this process, and create it if it is missing.
 
     The lock lasts until the returned descriptor is closed. Raises AlreadyRunning, and Unusable if
@@ -24,10 +24,10 @@ def lock(data: Path, name: str = "lock") -> int:
         fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
     except BlockingIOError:
         os.close(descriptor)
-        raise AlreadyRunning(f"Another Hearth is running on {data}.") from None
+        raise AlreadyRunningError(f"Another Hearth is running on {data}.") from None
     except OSError as error:
         os.close(descriptor)
-        raise Unusable(
+        raise StorageOpenError(
             f"{path} cannot be locked: {error.strerror}. Keep the data directory on a local disk,"
             " not on a network share."
         ) from None

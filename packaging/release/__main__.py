@@ -11,15 +11,24 @@ from pathlib import Path
 import click
 
 from hearth import __version__
-from release import bill, deb, debian, executable, image, signing, tree, wheels
-from release.base import ARCHITECTURES, ROOT, Architecture, Build, Failure, native, remove, run
+from release import deb, debian, executable, image, sbom, signing, tree, wheels
+from release.base import (
+    ARCHITECTURES,
+    ROOT,
+    Architecture,
+    Build,
+    BuildError,
+    native_architecture,
+    remove,
+    run,
+)
 
-FORMS: dict[str, Callable[[Build, Path], Path]] = {
+FORMATS: dict[str, Callable[[Build, Path], Path]] = {
     "executable": executable.write,
     "deb": deb.write,
     "image": image.write,
 }
-_NO_COMMIT_WALL = 1_580_601_600
+_FALLBACK_TIMESTAMP = 1_580_601_600
 """The time of all files if the sources have no commit. hatchling uses the same."""
 
 
@@ -39,12 +48,12 @@ def lock() -> None:
 @click.option("--or-newest", is_flag=True, help="Replace versions that Debian no longer offers.")
 def fetch(names: tuple[str, ...], or_newest: bool) -> None:
     """Download everything for these architectures, or for that of this machine."""
-    _fetch([ARCHITECTURES[name] for name in names] or [native()], or_newest)
+    _fetch([ARCHITECTURES[name] for name in names] or [native_architecture()], or_newest)
 
 
 @main.command()
 @click.option("--arch", multiple=True, type=click.Choice([*ARCHITECTURES]), help="Default: all.")
-@click.option("--form", multiple=True, type=click.Choice([*FORMS]), help="Default: all.")
+@click.option("--form", multiple=True, type=click.Choice([*FORMATS]), help="Default: all.")
 @click.option("--key", type=click.Path(path_type=Path), help="Secret key of minisign.")
 @click.option("--out", type=click.Path(file_okay=False, path_type=Path), default=ROOT / "dist")
 @click.option("--release-url", envvar="RELEASE_URL", default="", help="Page for update checks.")
@@ -63,21 +72,23 @@ def build(
     architectures = [ARCHITECTURES[name] for name in dict.fromkeys(arch or ARCHITECTURES)]
     key = key and key.expanduser()  # Only some shells expand SIGNING_KEY=~/FILE.
     if key and not key.is_file():
-        raise Failure(f"There is no file {key}. SIGNING_KEY must name a key from `minisign -G`.")
+        raise BuildError(f"There is no file {key}. SIGNING_KEY must name a key from `minisign -G`.")
     if release_url and not re.fullmatch(r"https://[\w.-]+(:\d+)?(/\S*)?", release_url):
-        raise Failure("RELEASE_URL must begin with https:// and a host name.")
-    for each in architectures:
-        each.tool("gcc")
+        raise BuildError("RELEASE_URL must begin with https:// and a host name.")
+    for architecture in architectures:
+        architecture.tool("gcc")
     if not (ROOT / "hearth/web/dist/index.html").exists():
-        raise Failure("The web client is not built. Run `make setup`, and read its messages.")
+        raise BuildError("The web client is not built. Run `make setup`, and read its messages.")
     if not offline:
         _fetch(architectures, or_newest=False)
-    for each in architectures:
-        if not wheels.folder_of(each).exists():
-            raise Failure(f"Nothing is downloaded for {each.name}. Build without --offline.")
-    for reason in _differences(architectures):
+    for architecture in architectures:
+        if not wheels.unpacked_dir(architecture).exists():
+            raise BuildError(
+                f"Nothing is downloaded for {architecture.name}. Build without --offline."
+            )
+    for reason in _unreproducible_inputs(architectures):
         print(f"dist: NOT REPEATABLE, these differ from {reason}")
-    wall = _commit_wall()
+    wall = _commit_timestamp()
     out.mkdir(parents=True, exist_ok=True)
     # The files of the previous build stay until the new ones are complete.
     with tempfile.TemporaryDirectory(prefix=".build-", dir=out.resolve()) as name:
@@ -92,16 +103,16 @@ def build(
             HEARTH_SKIP_WEB="1",
             SOURCE_DATE_EPOCH=str(wall),
         )
-        for each in architectures:
-            print(f"dist: building for {each.name}", flush=True)
-            this = Build(each, __version__, wall, Path(name, each.name), fast)
+        for architecture in architectures:
+            print(f"dist: building for {architecture.name}", flush=True)
+            this = Build(architecture, __version__, wall, Path(name, architecture.name), fast)
             this.work.mkdir()
             tree.assemble(this, next(new.glob("*.whl")), public_key, release_url)
-            bill.write(this)
+            sbom.write(this)
             shutil.copy(this.tree / "share/sbom.cdx.json", new / f"{this.stem}.cdx.json")
             shutil.copy(this.tree / "share/licenses.txt", new / f"{this.stem}.licenses.txt")
-            for chosen in form or FORMS:
-                FORMS[chosen](this, new)
+            for chosen in form or FORMATS:
+                FORMATS[chosen](this, new)
             shutil.rmtree(this.work)
         signing.write_hashes([*new.iterdir()], new / "SHA256SUMS")
         if key:
@@ -109,7 +120,7 @@ def build(
         _publish(new, out)
     if not release_url:
         print("dist: these packages offer no update checks. To add them: make dist RELEASE_URL=URL")
-    if "deb" in (form or FORMS) and "@" not in os.environ.get("MAINTAINER", ""):
+    if "deb" in (form or FORMATS) and "@" not in os.environ.get("MAINTAINER", ""):
         print("dist: the Debian package names no contact. Set MAINTAINER='NAME <EMAIL>'")
     if not key:
         print("dist: these files are NOT SIGNED. To sign them: make dist SIGNING_KEY=FILE")
@@ -117,16 +128,16 @@ def build(
 
 def _fetch(architectures: list[Architecture], or_newest: bool) -> None:
     # This machine's Python compiles the bytecode for all architectures.
-    for each in dict.fromkeys([*architectures, native()]):
+    for each in dict.fromkeys([*architectures, native_architecture()]):
         debian.fetch(each, or_newest=or_newest)
     for each in architectures:
         wheels.fetch(each)
 
 
-def _differences(architectures: list[Architecture]) -> Iterator[str]:
+def _unreproducible_inputs(architectures: list[Architecture]) -> Iterator[str]:
     """Yield the inputs that another build of this commit would not have."""
-    for each in dict.fromkeys([*architectures, native()]):
-        if others := [package.name for package in debian.unpinned(each)]:
+    for each in dict.fromkeys([*architectures, native_architecture()]):
+        if others := [package.name for package in debian.find_mismatches(each)]:
             yield f"debian.lock: {', '.join(others)}"
     if _has_git() and (changed := run("git", "status", "--porcelain", cwd=ROOT).splitlines()):
         yield f"the commit: {', '.join(line[3:] for line in changed)}"
@@ -136,13 +147,13 @@ def _has_git() -> bool:
     return (ROOT / ".git").exists() and shutil.which("git") is not None
 
 
-def _commit_wall() -> int:
+def _commit_timestamp() -> int:
     given = os.environ.get("SOURCE_DATE_EPOCH", "")
     if re.fullmatch(r"\d+", given):
         return int(given)
     if _has_git():
         return int(run("git", "log", "-1", "--format=%ct", cwd=ROOT))
-    return _NO_COMMIT_WALL
+    return _FALLBACK_TIMESTAMP
 
 
 def _publish(new: Path, out: Path) -> None:
@@ -156,5 +167,5 @@ def _publish(new: Path, out: Path) -> None:
 
 try:
     main(prog_name="release")
-except Failure as failure:
+except BuildError as failure:
     sys.exit(f"dist: {failure}")

@@ -17,7 +17,7 @@ _WINDOW_LOG = 25
 """Unpacking needs 2 to this power of bytes of memory: 32 MiB."""
 
 
-class Archive:
+class TarWriter:
     """An archive that is being written. Folders are added before their first file."""
 
     def __init__(self, tar: tarfile.TarFile, wall: int, prefix: str) -> None:
@@ -68,14 +68,14 @@ class Archive:
 
 
 @contextmanager
-def plain(build: Build, file: IO[bytes], prefix: str = "") -> Iterator[Archive]:
+def open_tar(build: Build, file: IO[bytes], prefix: str = "") -> Iterator[TarWriter]:
     """Write an archive in the ustar format, which launcher/unpack.c reads."""
     with tarfile.open(fileobj=file, mode="w|", format=tarfile.USTAR_FORMAT) as tar:
-        yield Archive(tar, build.wall, prefix)
+        yield TarWriter(tar, build.wall, prefix)
 
 
 @contextmanager
-def compressed(build: Build, file: IO[bytes], prefix: str = "") -> Iterator[Archive]:
+def open_tar_zstd(build: Build, file: IO[bytes], prefix: str = "") -> Iterator[TarWriter]:
     """Write an archive as one frame of zstd with a checksum."""
     settings = zstandard.ZstdCompressionParameters(
         compression_level=1 if build.fast else 10,
@@ -84,11 +84,14 @@ def compressed(build: Build, file: IO[bytes], prefix: str = "") -> Iterator[Arch
         write_checksum=True,
     )
     compressor = zstandard.ZstdCompressor(compression_params=settings)
-    with compressor.stream_writer(file, closefd=False) as out, plain(build, out, prefix) as archive:
+    with (
+        compressor.stream_writer(file, closefd=False) as out,
+        open_tar(build, out, prefix) as archive,
+    ):
         yield archive
 
 
-def gzipped(content: bytes, level: int) -> bytes:
+def gzip_reproducibly(content: bytes, level: int) -> bytes:
     """Compress with a header that is the same in every version of Python."""
     buffer = io.BytesIO()
     with gzip.GzipFile(fileobj=buffer, mode="wb", compresslevel=level, mtime=0) as file:

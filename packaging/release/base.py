@@ -8,18 +8,18 @@ import subprocess
 from dataclasses import dataclass
 from pathlib import Path
 
-HERE = Path(__file__).resolve().parent
-PACKAGING = HERE.parent
+RELEASE_DIR = Path(__file__).resolve().parent
+PACKAGING = RELEASE_DIR.parent
 ROOT = PACKAGING.parent
 PYTHON = "python3.11"
-LIBRARY = f"lib/{PYTHON}"
-PACKAGES = f"{LIBRARY}/site-packages"
+STDLIB_DIR = f"lib/{PYTHON}"
+SITE_PACKAGES = f"{STDLIB_DIR}/site-packages"
 """The folder of Python packages, within the tree."""
-INSTALLED = "usr/lib/hearth"
+INSTALL_DIR = "usr/lib/hearth"
 """The folder of the tree in the Debian package and in the image."""
 
 
-class Failure(Exception):
+class BuildError(Exception):
     """The build cannot continue. The text says why, and what to do."""
 
 
@@ -44,7 +44,10 @@ class Architecture:
     def tool(self, name: str) -> str:
         """Return the command for gcc or strip."""
         command = f"{self.triplet}-{name}"
-        need(command, "gcc" if self == native() else f"gcc-{self.triplet.replace('_', '-')}")
+        require_program(
+            command,
+            "gcc" if self == native_architecture() else f"gcc-{self.triplet.replace('_', '-')}",
+        )
         return command
 
 
@@ -83,18 +86,18 @@ class Build:
         return f"hearth-{self.version}-linux-{self.architecture.name}"
 
 
-def native() -> Architecture:
+def native_architecture() -> Architecture:
     """Return the architecture of this machine."""
-    for each in ARCHITECTURES.values():
-        if (platform.system(), platform.machine()) == ("Linux", each.machine):
-            return each
-    raise Failure("Packages are built on Linux for amd64 or arm64. Here, use `make wheel`.")
+    for architecture in ARCHITECTURES.values():
+        if (platform.system(), platform.machine()) == ("Linux", architecture.machine):
+            return architecture
+    raise BuildError("Packages are built on Linux for amd64 or arm64. Here, use `make wheel`.")
 
 
-def need(program: str, package: str) -> None:
+def require_program(program: str, package: str) -> None:
     """Raise Failure if a program is not installed."""
     if shutil.which(program) is None:
-        raise Failure(f"The build needs {program}. Install it: apt-get install {package}")
+        raise BuildError(f"The build needs {program}. Install it: apt-get install {package}")
 
 
 def run(*words: str | Path, cwd: Path | None = None, **variables: str) -> str:
@@ -103,9 +106,9 @@ def run(*words: str | Path, cwd: Path | None = None, **variables: str) -> str:
     try:
         done = subprocess.run(words, cwd=cwd, env=environment, capture_output=True, text=True)
     except OSError as error:
-        raise Failure(f"{words[0]} cannot be started: {error.strerror}. Install it.") from None
+        raise BuildError(f"{words[0]} cannot be started: {error.strerror}. Install it.") from None
     if done.returncode:
-        raise Failure(f"{words[0]} failed:\n{(done.stdout + done.stderr)[-3000:].strip()}")
+        raise BuildError(f"{words[0]} failed:\n{(done.stdout + done.stderr)[-3000:].strip()}")
     return done.stdout
 
 

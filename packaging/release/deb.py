@@ -6,7 +6,7 @@ import re
 from pathlib import Path
 
 from release import archives
-from release.base import HERE, INSTALLED, PACKAGING, ROOT, Build
+from release.base import INSTALL_DIR, PACKAGING, RELEASE_DIR, ROOT, Build
 
 _DOC = "usr/share/doc/hearth"
 
@@ -14,7 +14,7 @@ _DOC = "usr/share/doc/hearth"
 def write(build: Build, out: Path) -> Path:
     """Write the package into a folder, and return its path."""
     data, control = io.BytesIO(), io.BytesIO()
-    with archives.compressed(build, data, "./") as files:
+    with archives.open_tar_zstd(build, data, "./") as files:
         files.folder("etc/hearth")  # scripts/postinst fills and protects it.
         files.file("usr/share/hearth/config.toml", (PACKAGING / "config.toml").read_bytes())
         files.file("usr/lib/sysusers.d/hearth.conf", (PACKAGING / "hearth.sysusers").read_bytes())
@@ -22,19 +22,20 @@ def write(build: Build, out: Path) -> Path:
             f"{_DOC}/examples/config.example.toml", (ROOT / "config.example.toml").read_bytes()
         )
         files.file(
-            f"{_DOC}/changelog.gz", archives.gzipped((ROOT / "CHANGELOG.md").read_bytes(), 9)
+            f"{_DOC}/changelog.gz",
+            archives.gzip_reproducibly((ROOT / "CHANGELOG.md").read_bytes(), 9),
         )
         for name in ("hearth.service", "hearth.socket"):
             unit = (PACKAGING / name).read_text().replace("/opt/hearth/bin/", "/usr/bin/")
             files.file(f"lib/systemd/system/{name}", unit)
         files.link("usr/bin/hearth", "../lib/hearth/bin/hearth")
-        files.tree(build.tree, INSTALLED)
+        files.tree(build.tree, INSTALL_DIR)
         licences = (build.tree / "share/licenses.txt").read_bytes()
         files.file(f"{_DOC}/copyright", licences)
-    with archives.compressed(build, control, "./") as about:
-        about.file("control", _description(build, files.file_bytes))
+    with archives.open_tar_zstd(build, control, "./") as about:
+        about.file("control", _control_file(build, files.file_bytes))
         about.file("md5sums", "".join(files.md5sums))
-        for script in sorted((HERE / "scripts").iterdir()):
+        for script in sorted((RELEASE_DIR / "scripts").iterdir()):
             about.file(script.name, script.read_bytes(), 0o755)
     members = {
         "debian-binary": b"2.0\n",
@@ -55,7 +56,7 @@ def debian_version(version: str) -> str:
     return re.sub(r"(?<=\d)(a|b|rc)(?=\d)", r"~\1", version).replace(".dev", "~~dev")
 
 
-def _description(build: Build, size_bytes: int) -> str:
+def _control_file(build: Build, size_bytes: int) -> str:
     return f"""\
 Package: hearth
 Version: {debian_version(build.version)}

@@ -8,7 +8,16 @@ from email import message_from_string
 from pathlib import Path
 from typing import NamedTuple
 
-from release.base import ARCHITECTURES, PACKAGING, PYTHON, Architecture, Failure, need, run, sha256
+from release.base import (
+    ARCHITECTURES,
+    PACKAGING,
+    PYTHON,
+    Architecture,
+    BuildError,
+    require_program,
+    run,
+    sha256,
+)
 
 LOCK = PACKAGING / "debian.lock"
 SUITE = "bookworm"
@@ -32,9 +41,9 @@ SHIPPED = (
     "zlib1g",
 )
 """Packages with code that becomes part of a release."""
-FOR_BUILDING = ("base-files", "gcc-12-base", "libc6-dev", "linux-libc-dev")
-"""Packages with headers for the launchers, and with the texts of licences."""
-NAMES = tuple(sorted((*SHIPPED, *FOR_BUILDING)))
+BUILD_ONLY = ("base-files", "gcc-12-base", "libc6-dev", "linux-libc-dev")
+"""Packages with headers for the launchers, and with the texts of licenses."""
+NAMES = tuple(sorted((*SHIPPED, *BUILD_ONLY)))
 
 
 class Package(NamedTuple):
@@ -46,31 +55,31 @@ class Package(NamedTuple):
     sha256: str
 
 
-def pinned(architecture: Architecture) -> list[Package]:
+def read_lock(architecture: Architecture) -> list[Package]:
     """Return the packages that the lock names."""
     rows = [Package(*line.split()) for line in LOCK.read_text().splitlines() if line[0] != "#"]
     return [row for row in rows if row.architecture == architecture.name]
 
 
-def file_of(architecture: Architecture, name: str) -> Path:
+def download_path(architecture: Architecture, name: str) -> Path:
     """Return the downloaded file of a package."""
     return architecture.downloads / "debian" / f"{name}.deb"
 
 
-def downloaded(architecture: Architecture, name: str) -> Package:
+def inspect_download(architecture: Architecture, name: str) -> Package:
     """Return the facts of a downloaded package."""
-    file = file_of(architecture, name)
-    return Package(architecture.name, name, field(file, "Version"), sha256(file))
+    file = download_path(architecture, name)
+    return Package(architecture.name, name, control_field(file, "Version"), sha256(file))
 
 
-def field(file: Path, name: str) -> str:
+def control_field(file: Path, name: str) -> str:
     """Return a field of a package's description."""
     return run("dpkg-deb", "--field", file, name).strip()
 
 
-def unpinned(architecture: Architecture) -> list[Package]:
+def find_mismatches(architecture: Architecture) -> list[Package]:
     """Return the pinned packages whose download is missing, or is another file."""
-    files = {each: file_of(architecture, each.name) for each in pinned(architecture)}
+    files = {each: download_path(architecture, each.name) for each in read_lock(architecture)}
     return [one for one, file in files.items() if not file.exists() or sha256(file) != one.sha256]
 
 
@@ -80,7 +89,7 @@ def fetch(architecture: Architecture, *, or_newest: bool) -> None:
     Debian removes a version when it publishes the next. With `or_newest`, the newest version takes
     its place, checked by Debian's signature.
     """
-    missing = unpinned(architecture)
+    missing = find_mismatches(architecture)
     if not missing:
         return
     with _apt(architecture) as apt:
@@ -88,7 +97,7 @@ def fetch(architecture: Architecture, *, or_newest: bool) -> None:
         gone = [each for each in missing if each not in offered]
         names = ", ".join(f"{each.name} {each.version}" for each in gone)
         if gone and not or_newest:
-            raise Failure(
+            raise BuildError(
                 f"Debian no longer offers {names}. Run `make lock-debian`, and commit the result."
                 " To repeat an old build, see docs/release.md."
             )
@@ -111,7 +120,7 @@ def write_lock() -> None:
 def unpack(architecture: Architecture, into: Path) -> None:
     """Unpack all downloaded packages into one folder."""
     for name in NAMES:
-        run("dpkg-deb", "--extract", file_of(architecture, name), into)
+        run("dpkg-deb", "--extract", download_path(architecture, name), into)
 
 
 class _Apt:
@@ -143,8 +152,8 @@ class _Apt:
             (folder / name).mkdir(parents=True)
         (folder / "apt.conf").write_text("\n".join(lines) + "\n")
         (folder / "sources.list").write_text(
-            _source("DEBIAN_MIRROR", "debian", SUITE)
-            + _source("DEBIAN_SECURITY_MIRROR", "debian-security", f"{SUITE}-security")
+            _apt_source("DEBIAN_MIRROR", "debian", SUITE)
+            + _apt_source("DEBIAN_SECURITY_MIRROR", "debian-security", f"{SUITE}-security")
         )
         self._run("apt-get", "update", "--error-on=any")
 
@@ -158,10 +167,12 @@ class _Apt:
 
     def download(self, packages: list[Package]) -> None:
         """Download packages. apt compares each file with the hash that it has offered."""
-        self._run("apt-get", "download", *(f"{each.name}={each.version}" for each in packages))
-        for each in packages:
-            (file,) = self._folder.glob(f"{each.name}_*.deb")
-            file.replace(file_of(self._architecture, each.name))
+        self._run(
+            "apt-get", "download", *(f"{package.name}={package.version}" for package in packages)
+        )
+        for package in packages:
+            (file,) = self._folder.glob(f"{package.name}_*.deb")
+            file.replace(download_path(self._architecture, package.name))
 
     def _show(self, option: str) -> list[Package]:
         text = self._run("apt-cache", "show", option, *NAMES)
@@ -173,7 +184,7 @@ class _Apt:
         return run(program, "-q", "-c", self._folder / "apt.conf", *words, cwd=self._folder)
 
 
-def _source(variable: str, archive: str, suite: str) -> str:
+def _apt_source(variable: str, archive: str, suite: str) -> str:
     given = os.environ.get(variable)
     # The index of a snapshot has expired by design.
     options = f"signed-by={KEYRING}" + (" check-valid-until=no" if given else "")
@@ -182,9 +193,9 @@ def _source(variable: str, archive: str, suite: str) -> str:
 
 @contextmanager
 def _apt(architecture: Architecture) -> Iterator[_Apt]:
-    need("apt-get", "apt")
+    require_program("apt-get", "apt")
     if not KEYRING.exists():
-        raise Failure("The build needs Debian's keys: apt-get install debian-archive-keyring")
+        raise BuildError("The build needs Debian's keys: apt-get install debian-archive-keyring")
     (architecture.downloads / "debian").mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(dir=architecture.downloads) as folder:
         yield _Apt(architecture, Path(folder))

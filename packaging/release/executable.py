@@ -12,7 +12,7 @@ from release.launchers import compile_launcher
 def write(build: Build, out: Path) -> Path:
     """Write the executable into a folder, and return its path."""
     buffer = io.BytesIO()
-    with archives.compressed(build, buffer) as archive:
+    with archives.open_tar_zstd(build, buffer) as archive:
         archive.tree(build.tree)
     payload = buffer.getvalue()
     id = hashlib.sha256(payload).hexdigest()[:32]

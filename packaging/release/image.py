@@ -8,10 +8,10 @@ from pathlib import Path
 from typing import Any
 
 from release import archives
-from release.base import INSTALLED, Build
+from release.base import INSTALL_DIR, Build
 
-_TYPE = "application/vnd.oci.image"
-_USER = 1000
+_MEDIA_TYPE = "application/vnd.oci.image"
+_UID = 1000
 _PORTS = "80/tcp", "443/tcp", "443/udp", "8080/tcp", "8080/udp"
 """Behind a proxy, calls use UDP port 8080."""
 
@@ -22,15 +22,19 @@ def write(build: Build, out: Path) -> Path:
 
     def add(kind: str, content: bytes) -> dict[str, Any]:
         blobs[_digest(content)] = content
-        return {"mediaType": f"{_TYPE}.{kind}", "digest": _digest(content), "size": len(content)}
+        return {
+            "mediaType": f"{_MEDIA_TYPE}.{kind}",
+            "digest": _digest(content),
+            "size": len(content),
+        }
 
     def path_of(digest: str) -> str:
         return f"blobs/{digest.replace(':', '/')}"
 
-    files = _files(build)
-    layer = add("layer.v1.tar+gzip", archives.gzipped(files, 0 if build.fast else 6))
+    files = _build_layer(build)
+    layer = add("layer.v1.tar+gzip", archives.gzip_reproducibly(files, 0 if build.fast else 6))
     config = add("config.v1+json", _json(_config(build, _digest(files))))
-    content = {"mediaType": f"{_TYPE}.manifest.v1+json", "config": config, "layers": [layer]}
+    content = {"mediaType": f"{_MEDIA_TYPE}.manifest.v1+json", "config": config, "layers": [layer]}
     manifest = add("manifest.v1+json", _json({"schemaVersion": 2, **content}))
     tag = build.version.replace("+", "-")
     manifest["platform"] = {"architecture": build.architecture.name, "os": "linux"}
@@ -44,7 +48,7 @@ def write(build: Build, out: Path) -> Path:
         "Layers": [path_of(layer["digest"])],
     }
     path = out / f"{build.stem}.oci.tar"
-    with path.open("wb") as file, archives.plain(build, file) as archive:
+    with path.open("wb") as file, archives.open_tar(build, file) as archive:
         archive.file("oci-layout", _json({"imageLayoutVersion": "1.0.0"}))
         archive.file("index.json", _json({"schemaVersion": 2, "manifests": [manifest]}))
         archive.file("manifest.json", _json([for_docker]))
@@ -53,16 +57,16 @@ def write(build: Build, out: Path) -> Path:
     return path
 
 
-def _files(build: Build) -> bytes:
+def _build_layer(build: Build) -> bytes:
     buffer = io.BytesIO()
-    with archives.plain(build, buffer) as layer:
-        layer.folder("data", 0o700, _USER)
-        layer.file("etc/group", f"root:x:0:\nhearth:x:{_USER}:\n")
+    with archives.open_tar(build, buffer) as layer:
+        layer.folder("data", 0o700, _UID)
+        layer.file("etc/group", f"root:x:0:\nhearth:x:{_UID}:\n")
         layer.file("etc/nsswitch.conf", "hosts: files dns\n")
-        layer.file("etc/passwd", f"root:x:0:0::/:\nhearth:x:{_USER}:{_USER}::/data:\n")
+        layer.file("etc/passwd", f"root:x:0:0::/:\nhearth:x:{_UID}:{_UID}::/data:\n")
         layer.folder("tmp", 0o1777)
         layer.link("usr/bin/hearth", "../lib/hearth/bin/hearth")
-        layer.tree(build.tree, INSTALLED)
+        layer.tree(build.tree, INSTALL_DIR)
     return buffer.getvalue()
 
 
@@ -73,7 +77,7 @@ def _config(build: Build, files_digest: str) -> dict[str, Any]:
         "architecture": build.architecture.name,
         "os": "linux",
         "config": {
-            "User": f"{_USER}:{_USER}",
+            "User": f"{_UID}:{_UID}",
             "Env": ["PATH=/usr/bin", "HEARTH_SERVER_DATA=/data"],
             "Entrypoint": ["/usr/bin/hearth"],
             "Cmd": ["serve"],

@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from release.base import HERE, Build, run
+from release.base import RELEASE_DIR, Build, run
 
 
 def compile_launcher(build: Build, name: str, into: Path, **constants: str | int) -> None:
@@ -16,7 +16,7 @@ def compile_launcher(build: Build, name: str, into: Path, **constants: str | int
         *(f"-D{key}={value}" for key, value in constants.items()),
         *("-static", "-s", f"-B{libraries}", f"-L{libraries}", "-Wl,--gc-sections"),
         *("-o", into, f"{name}.c", "-lzstd"),
-        cwd=HERE / "launcher",
+        cwd=RELEASE_DIR / "launcher",
     )
 
 
@@ -27,5 +27,5 @@ def replace_hevc_encoder(gcc: str, packages: Path) -> None:
     run(
         *(gcc, "-shared", "-fPIC", "-nostdlib", "-s", f"-Wl,-soname,{library.name}"),
         *(f"-DAPI_GET=x265_api_get_{library.suffix[1:]}", "-o", library, "no_encoder.c"),
-        cwd=HERE / "launcher",
+        cwd=RELEASE_DIR / "launcher",
     )

@@ -3,7 +3,7 @@
 import subprocess
 from pathlib import Path
 
-from release.base import Failure, need, sha256
+from release.base import BuildError, require_program, sha256
 
 
 def write_public_key(secret_key: Path, into: Path) -> None:
@@ -22,7 +22,7 @@ def sign(files: list[Path], secret_key: Path, version: str) -> None:
 
 
 def _minisign(*words: str | Path) -> None:
-    need("minisign", "minisign")
+    require_program("minisign", "minisign")
     # The terminal stays connected, because minisign asks for the password of the key.
     if subprocess.run(["minisign", *words]).returncode:  # noqa: S607
-        raise Failure("minisign failed. SIGNING_KEY must name a secret key from `minisign -G`.")
+        raise BuildError("minisign failed. SIGNING_KEY must name a secret key from `minisign -G`.")

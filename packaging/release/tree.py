@@ -3,7 +3,7 @@
 bin/hearth, bin/python3    launcher/start.c
 libexec/                   Debian's loader and Python
 lib/                       Debian's libraries, Python's library, the wheels and Hearth
-share/                     licences and the bill of materials
+share/                     licenses and the bill of materials
 """
 
 import shutil
@@ -11,7 +11,17 @@ import zipfile
 from pathlib import Path
 
 from release import debian, wheels
-from release.base import HERE, LIBRARY, PACKAGES, PYTHON, Architecture, Build, native, remove, run
+from release.base import (
+    PYTHON,
+    RELEASE_DIR,
+    SITE_PACKAGES,
+    STDLIB_DIR,
+    Architecture,
+    Build,
+    native_architecture,
+    remove,
+    run,
+)
 from release.launchers import compile_launcher, replace_hevc_encoder
 
 _TAG = PYTHON.replace("python", "cpython-").replace(".", "")
@@ -42,23 +52,23 @@ _UNUSED_IN_WHEELS = (
     "zstandard/_cffi.*",  # The same library once more, for PyPy.
 )
 
-_WITHOUT_SOURCES = (
+_BYTECODE_ONLY = (
     *("PIL", "aiohttp", "aiortc", "cffi", "charset_normalizer", "click", "cryptography", "dns"),
     *("idna", "pyasn1", "pyasn1_modules", "pycparser", "redis", "requests", "sqlite_utils"),
     *("urllib3", "webauthn"),
 )
-"""Large packages that keep only bytecode, as Python's library does. Their licences allow it."""
+"""Large packages that keep only bytecode, as Python's library does. Their licenses allow it."""
 
 
 def assemble(build: Build, wheel: Path, public_key: Path | None, release_url: str) -> None:
     """Fill `build.tree` from the downloads and from Hearth's wheel."""
     debian.unpack(build.architecture, build.debian)
     _add_python(build.architecture, build.debian, build.tree)
-    packages = build.tree / PACKAGES
-    shutil.copytree(wheels.folder_of(build.architecture), packages)
+    packages = build.tree / SITE_PACKAGES
+    shutil.copytree(wheels.unpacked_dir(build.architecture), packages)
     with zipfile.ZipFile(wheel) as archive:
         archive.extractall(packages)
-    shutil.copytree(HERE / "av", packages / "av")
+    shutil.copytree(RELEASE_DIR / "av", packages / "av")
     remove(packages, *_UNUSED_IN_WHEELS)
     replace_hevc_encoder(build.architecture.tool("gcc"), packages)
     if public_key is not None:
@@ -74,11 +84,13 @@ def assemble(build: Build, wheel: Path, public_key: Path | None, release_url: st
 def _add_python(architecture: Architecture, source: Path, tree: Path) -> None:
     def copy(name: str, to: str) -> None:
         folders = (source / top / architecture.triplet for top in ("lib", "usr/lib"))
-        shutil.copy(next(each / name for each in folders if (each / name).exists()), tree / to)
+        shutil.copy(
+            next(folder / name for folder in folders if (folder / name).exists()), tree / to
+        )
 
-    shutil.copytree(source / "usr" / LIBRARY, tree / LIBRARY, symlinks=True)
-    remove(tree / LIBRARY, *_UNUSED_IN_PYTHON)
-    for link in [each for each in (tree / LIBRARY).iterdir() if each.is_symlink()]:
+    shutil.copytree(source / "usr" / STDLIB_DIR, tree / STDLIB_DIR, symlinks=True)
+    remove(tree / STDLIB_DIR, *_UNUSED_IN_PYTHON)
+    for link in [each for each in (tree / STDLIB_DIR).iterdir() if each.is_symlink()]:
         content = link.read_bytes()
         link.unlink()
         link.write_bytes(content)
@@ -95,7 +107,7 @@ def _add_launchers(build: Build) -> None:
     compile_launcher(build, "start", folder / "hearth")
     shutil.copy(folder / "hearth", folder / "python3")
     # With this file, Python imports from these folders alone.
-    paths = (LIBRARY, f"{LIBRARY}/lib-dynload", PACKAGES)
+    paths = (STDLIB_DIR, f"{STDLIB_DIR}/lib-dynload", SITE_PACKAGES)
     (folder / "python3._pth").write_text("".join(f"../{path}\n" for path in paths))
 
 
@@ -108,14 +120,14 @@ def _strip(build: Build, packages: Path) -> None:
 def _compile_bytecode(build: Build) -> None:
     """Compile with the pinned Python, in one process: both keep the bytes the same."""
     tree = build.tree
-    if build.architecture != native():
+    if build.architecture != native_architecture():
         tree = build.work / "native"
-        debian.unpack(native(), build.work / "native-debian")
-        _add_python(native(), build.work / "native-debian", tree)
+        debian.unpack(native_architecture(), build.work / "native-debian")
+        _add_python(native_architecture(), build.work / "native-debian", tree)
     run(
         *(tree / "libexec/hearth", "--library-path", tree / "lib", tree / "libexec/python"),
         *("-B", "-S", "-P", "-m", "compileall", "-q", "--invalidation-mode", "unchecked-hash"),
-        *("-s", build.tree, build.tree / LIBRARY),
+        *("-s", build.tree, build.tree / STDLIB_DIR),
         PYTHONHOME=str(tree),
         PYTHONHASHSEED="0",
         PYTHONPATH="",
@@ -126,10 +138,10 @@ def _compile_bytecode(build: Build) -> None:
 
 def _remove_sources(tree: Path) -> None:
     """Save 18 MB. Tracebacks still name file and line."""
-    packages = tree / PACKAGES
-    for source in [*(tree / LIBRARY).rglob("*.py")]:
+    packages = tree / SITE_PACKAGES
+    for source in [*(tree / STDLIB_DIR).rglob("*.py")]:
         of_python = not source.is_relative_to(packages)
-        if of_python or source.relative_to(packages).parts[0] in _WITHOUT_SOURCES:
+        if of_python or source.relative_to(packages).parts[0] in _BYTECODE_ONLY:
             bytecode = source.parent / "__pycache__" / f"{source.stem}.{_TAG}.pyc"
             bytecode.rename(source.with_suffix(".pyc"))
             source.unlink()

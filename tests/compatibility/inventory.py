@@ -15,19 +15,19 @@ import click
 
 import hearth
 from hearth.cli import main
-from hearth.commands.checkup_all import CHECKS
-from hearth.commands.operator import Operator
+from hearth.commands.admin.client import AdminClient
+from hearth.commands.doctor.registry import CHECKS
 from hearth.config.sections import SECTIONS
-from hearth.config.sso import Sso
+from hearth.config.sso import SsoConfig
 from hearth.core.commits import _TYPES
-from hearth.core.errors import ROWS
+from hearth.core.errors import ERRORS
 from hearth.core.events.base import EVENTS, Intent
-from hearth.core.models.audit import AuditAction
+from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.operations import OPERATIONS
-from hearth.core.permissions import BITS
+from hearth.core.permissions import PERMISSION_BITS
 from hearth.core.wire_names import get_wire_name
-from hearth.net.rest.openapi import document
-from hearth.world.counters import Counters
+from hearth.net.rest.openapi import build_document
+from hearth.runtime.counters import PersistentCounters
 from tests.compatibility.formats import FORMATS
 from tests.compatibility.type_graph import describe_type, label_types, walk_types
 
@@ -72,7 +72,7 @@ def _list_operations() -> Inventory:
 
 
 def _list_openapi() -> Inventory:
-    api = document()
+    api = build_document()
     found: Inventory = {
         f"{section} {name}": [*component.get("properties", ())]
         for section, components in api["components"].items()
@@ -85,18 +85,18 @@ def _list_openapi() -> Inventory:
 
 def _list_constants() -> Inventory:
     return {
-        **{f"error {name}": [f"{error.status}/{error.code}"] for name, error in ROWS.items()},
+        **{f"error {name}": [f"{error.status}/{error.code}"] for name, error in ERRORS.items()},
         **{f"event {name}": [get_wire_name(cls)] for name, cls in EVENTS.items()},
         "audit actions": [f"{action.name}={action.value}" for action in AuditAction],
-        "counters": [*Counters().by_wire_name()],
+        "counters": [*PersistentCounters().by_wire_name()],
         "doctor checks": [name for name, _ in CHECKS],
         "intents": [f"{intent.name}={intent.value}" for intent in Intent],
-        "permissions": [f"{name}={bit}" for name, bit in BITS.items()],
+        "permissions": [f"{name}={bit}" for name, bit in PERMISSION_BITS.items()],
     }
 
 
 def _list_settings() -> Inventory:
-    return {name: describe_type(cls) for name, cls in {**SECTIONS, "sso": Sso}.items()}
+    return {name: describe_type(cls) for name, cls in {**SECTIONS, "sso": SsoConfig}.items()}
 
 
 def _list_metrics() -> Inventory:
@@ -108,7 +108,7 @@ def _list_metrics() -> Inventory:
 
 def _find_json_keys(command: click.Command) -> Iterator[str]:
     """Yield the keys of dict literals that a command prints. The list of types has the others."""
-    printers = {Operator.show.__name__, Operator.lines.__name__}
+    printers = {AdminClient.show.__name__, AdminClient.show_list.__name__}
     source = inspect.getsource(command.callback) if command.callback else ""
     for node in ast.walk(ast.parse(f"if True:\n{source}" if source[:1] == " " else source)):
         match node:

@@ -1,6 +1,6 @@
 """Generates requests with one value at a bound of Discord's API description."""
 
-from tests.conformance.facts import FACTS, split
+from tests.conformance.facts import FACTS, split_union
 
 ID = "1234567890123456789"
 URL = "https://example.org/"
@@ -15,16 +15,20 @@ def _fields(schema):
     return facts["required"], facts["optional"], facts.get("limits", {})
 
 
-def smallest(types, limits, key=""):
+def minimal_value(types, limits, key=""):
     """Return a value with only what is required."""
-    kind = split(types)[0]
+    kind = split_union(types)[0]
     if limits.get("enum"):
         return limits["enum"][0]
     if kind in FACTS["schemas"]:
         required, _, inner = _fields(kind)
-        return {name: smallest(each, inner.get(name, {}), name) for name, each in required.items()}
+        return {
+            name: minimal_value(each, inner.get(name, {}), name) for name, each in required.items()
+        }
     if kind.startswith("["):
-        return [smallest(kind[1:-1], limits.get("items", {}), key)] * limits.get("min_items", 0)
+        return [minimal_value(kind[1:-1], limits.get("items", {}), key)] * limits.get(
+            "min_items", 0
+        )
     if kind == "string":
         formats = {"snowflake": ID, "date-time": "2040-01-02T03:04:05Z"}
         length = len(URL) if "url" in key else max(1, limits.get("min_length", 0))
@@ -40,7 +44,7 @@ def at_bounds(types, limits, seen, field=""):
     `field` is "Schema.key". The schemas in `seen` are skipped, and the others are added to it.
     """
     key = field.rpartition(".")[2]
-    for kind in split(types):
+    for kind in split_union(types):
         if kind == "null":
             yield f"{field} null", (), None
         elif "enum" in limits:
@@ -52,7 +56,7 @@ def at_bounds(types, limits, seen, field=""):
         elif kind.startswith("["):
             items = limits.get("items", {})
             for count in {limits.get("min_items", 0), limits.get("max_items", 1)}:
-                yield f"{field} {count} items", (), [smallest(kind[1:-1], items, key)] * count
+                yield f"{field} {count} items", (), [minimal_value(kind[1:-1], items, key)] * count
             for label, path, item in at_bounds(kind[1:-1], items, seen, f"{field}[]"):
                 yield label, (0, *path), [item] * max(1, limits.get("min_items", 0))
         elif kind == "string" and not {"format", "pattern"} & limits.keys():
@@ -65,12 +69,12 @@ def at_bounds(types, limits, seen, field=""):
             }:
                 yield f"{field} {number}", (), number
         elif kind != "any":
-            yield f"{field} {kind}", (), smallest(kind, limits, key)
+            yield f"{field} {kind}", (), minimal_value(kind, limits, key)
 
 
 def _in_object(schema, seen):
     required, optional, limits = _fields(schema)
-    base = smallest(schema, {})
+    base = minimal_value(schema, {})
     for key, types in (required | optional).items():
         if key in optional:
             yield f"{schema}.{key} absent", (key,), base

@@ -2,7 +2,7 @@
 
     python tests/conformance/derive_facts.py path/to/openapi.json
 
-The document is published under the MIT licence at github.com/discord/discord-api-spec. Kept are
+The document is published under the MIT license at github.com/discord/discord-api-spec. Kept are
 names, types and limits only, an operation or a schema a line: of each operation its class and group
 (those of scope.json), method, path, parameters, body and reply; of each schema that they reach its
 keys with their JSON types, which of them are required, and the limits of their values.
@@ -111,16 +111,16 @@ class Document:
     def operation(self, name: str, method: str, path: str, found: dict[str, Any]) -> dict[str, Any]:
         """Return the facts about one operation."""
         parameters = self.paths[path].get("parameters", []) + found.get("parameters", [])
-        parameters = [each for each in parameters if each.get("in") == "query"]
+        parameters = [parameter for parameter in parameters if parameter.get("in") == "query"]
         if parameters:
-            properties = {each["name"]: each["schema"] for each in parameters}
-            required = [each["name"] for each in parameters if each.get("required")]
+            properties = {parameter["name"]: parameter["schema"] for parameter in parameters}
+            required = [parameter["name"] for parameter in parameters if parameter.get("required")]
             self.keys({"properties": properties, "required": required}, f"{name}.query")
         good = {int(at): reply for at, reply in found["responses"].items() if at.startswith("2")}
         facts: dict[str, Any] = {
             "method": method.upper(),
             "path": path,
-            "query": sorted(each["name"] for each in parameters),
+            "query": sorted(parameter["name"] for parameter in parameters),
             "body": [],
             "statuses": sorted(good),
         }
@@ -142,7 +142,7 @@ class Document:
         """Return the keys of the schemas among `types`, or of the items of a single list."""
         names = types.removesuffix("|null").removeprefix("[").removesuffix("]").split("|")
         schemas = [self.found[name] for name in names if name in self.found]
-        return [{*each["required"], *each["optional"]} for each in schemas]
+        return [{*schema["required"], *schema["optional"]} for schema in schemas]
 
 
 def derive(document: dict[str, Any], scope: dict[str, Any]) -> dict[str, Any]:
@@ -165,7 +165,7 @@ def derive(document: dict[str, Any], scope: dict[str, Any]) -> dict[str, Any]:
     return {"operations": found, "schemas": source.found}
 
 
-def written(facts: dict[str, Any]) -> str:
+def format_facts(facts: dict[str, Any]) -> str:
     """Return the facts as JSON, one line each."""
     parts = []
     for part, rows in facts.items():
@@ -180,4 +180,4 @@ def written(facts: dict[str, Any]) -> str:
 if __name__ == "__main__":
     scope = json.loads((HERE / "scope.json").read_text())
     facts = derive(json.loads(Path(sys.argv[1]).read_text()), scope)
-    (HERE / "facts.json").write_text(written(facts))
+    (HERE / "facts.json").write_text(format_facts(facts))

@@ -4,14 +4,14 @@ import json
 from pathlib import Path
 from typing import Any
 
-from hearth.core.wire import parse_timestamp
+from hearth.core.serialization import parse_timestamp
 
 FACTS: dict[str, dict[str, Any]] = json.loads(
     (Path(__file__).parent / "facts.json").read_text(encoding="utf-8")
 )
 
 # Keys that are in Discord's documentation or gateway, but not in its OpenAPI document.
-BEYOND = {
+EXTRA_FIELDS = {
     "ApplicationCommandInteractionMetadataResponse": {"name", "command_type"},
     "UserResponse": {"member"},
     "UserPIIResponse": {"bio", "pronouns", "token"},
@@ -26,28 +26,28 @@ BEYOND = {
 }
 
 # Values that are in the documentation, but not in the OpenAPI document: media channels, forwards.
-MORE_VALUES: dict[tuple[str, str], list[Any]] = {
+EXTRA_VALUES: dict[tuple[str, str], list[Any]] = {
     ("GuildChannelResponse", "type"): [16],
     ("MessageReferenceResponse", "type"): [1],
 }
 
 # Features that Discord sends, and that its OpenAPI document lacks.
-MORE_FEATURES = ("GUILD_ONBOARDING", "GUILD_SERVER_GUIDE", "MEMBER_VERIFICATION_MANUAL_APPROVAL")
+EXTRA_FEATURES = ("GUILD_ONBOARDING", "GUILD_SERVER_GUIDE", "MEMBER_VERIFICATION_MANUAL_APPROVAL")
 
 JSON_TYPES = {bool: "boolean", int: "integer", str: "string", float: "number"}
 
 
-def reply_faults(operation: str, body: Any) -> list[str]:
+def response_errors(operation: str, body: Any) -> list[str]:
     """Return the differences of a reply from Discord's. Operations of Hearth's own have none."""
     facts = FACTS["operations"].get(operation, {})
     if "reply" not in facts:
         return []
-    return faults(facts["reply"], body, operation)
+    return schema_errors(facts["reply"], body, operation)
 
 
-def faults(types: str, value: Any, path: str) -> list[str]:
+def schema_errors(types: str, value: Any, path: str) -> list[str]:
     """Return why the JSON `value` does not have one of the `types`, written as in facts.json."""
-    names = split(types)
+    names = split_union(types)
     if value is None:
         return [] if {"null", "any"} & {*names} else [f"{path}: null, not {types}"]
     if "any" in names:
@@ -57,11 +57,13 @@ def faults(types: str, value: Any, path: str) -> list[str]:
         if inner is None:
             return [f"{path}: a list, not {types}"]
         return [
-            fault for i, each in enumerate(value) for fault in faults(inner, each, f"{path}.{i}")
+            fault
+            for i, each in enumerate(value)
+            for fault in schema_errors(inner, each, f"{path}.{i}")
         ]
     if isinstance(value, dict):
         # If there are several schemas, compare with the most similar one.
-        tried = [object_faults(name, value, path) for name in names if name in FACTS["schemas"]]
+        tried = [object_errors(name, value, path) for name in names if name in FACTS["schemas"]]
         if tried:
             return min(tried, key=len)
         inner = next((name[1:-1] for name in names if name.startswith("{")), None)
@@ -69,7 +71,7 @@ def faults(types: str, value: Any, path: str) -> list[str]:
             return [
                 fault
                 for key, each in value.items()
-                for fault in faults(inner, each, f"{path}.{key}")
+                for fault in schema_errors(inner, each, f"{path}.{key}")
             ]
         return [] if "object" in names else [f"{path}: an object, not {types}"]
     kind = JSON_TYPES[type(value)]
@@ -77,30 +79,30 @@ def faults(types: str, value: Any, path: str) -> list[str]:
     return [] if fits else [f"{path}: {kind}, not {types}"]
 
 
-def object_faults(schema: str, value: dict[str, Any], path: str) -> list[str]:
+def object_errors(schema: str, value: dict[str, Any], path: str) -> list[str]:
     """Return the missing, unknown and invalid keys of an object."""
     facts = FACTS["schemas"][schema]
     types = facts["required"] | facts["optional"]
     found = [f"{path}.{name}: missing" for name in facts["required"] if name not in value]
     for name, each in value.items():
         if name in types:
-            found += faults(types[name], each, f"{path}.{name}")
+            found += schema_errors(types[name], each, f"{path}.{name}")
             limits = facts.get("limits", {}).get(name, {})
-            if each not in MORE_VALUES.get((schema, name), []):
-                found += value_faults(limits, each, f"{path}.{name}")
-        elif name not in BEYOND.get(schema, ()):
+            if each not in EXTRA_VALUES.get((schema, name), []):
+                found += value_errors(limits, each, f"{path}.{name}")
+        elif name not in EXTRA_FIELDS.get(schema, ()):
             found.append(f"{path}.{name}: not in {schema}")
     return found
 
 
-def value_faults(limits: dict[str, Any], value: Any, path: str) -> list[str]:
+def value_errors(limits: dict[str, Any], value: Any, path: str) -> list[str]:
     """Return why a value is none of the valid values, no ID or no time."""
     if isinstance(value, list):
         items = limits.get("items", {})
         return [
             fault
             for i, each in enumerate(value)
-            for fault in value_faults(items, each, f"{path}.{i}")
+            for fault in value_errors(items, each, f"{path}.{i}")
         ]
     if isinstance(value, str):
         if limits.get("format") == "snowflake" and not value.isdecimal():
@@ -108,11 +110,11 @@ def value_faults(limits: dict[str, Any], value: Any, path: str) -> list[str]:
         if limits.get("format") == "date-time" and parse_timestamp(value) is None:
             return [f"{path}: {value!r} is no time"]
     known = value is None or "enum" not in limits or value in limits["enum"]
-    known = known or (".features." in path and value in MORE_FEATURES)
+    known = known or (".features." in path and value in EXTRA_FEATURES)
     return [] if known else [f"{path}: {value!r} is none of {limits['enum']}"]
 
 
-def split(types: str) -> list[str]:
+def split_union(types: str) -> list[str]:
     """Split `a|[b|c]|null` at the bars outside of brackets."""
     parts, depth = [""], 0
     for character in types:

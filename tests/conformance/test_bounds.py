@@ -5,11 +5,11 @@ import re
 import pytest
 
 from hearth.actions.all import MODULES
-from hearth.core.errors import ROWS, Refused
-from hearth.core.models.embeds import decode_embeds, embeds_json
-from hearth.core.models.webhooks import WebhookExecute
+from hearth.core.errors import ERRORS, ApiError
+from hearth.core.messages.embeds import decode_embeds, embeds_json
 from hearth.core.operations import OPERATIONS
-from hearth.core.wire import decode, encode
+from hearth.core.serialization import decode, encode
+from hearth.core.webhooks.models import WebhookExecute
 from tests.conformance.bounds import at_bounds
 from tests.conformance.facts import FACTS
 
@@ -59,7 +59,7 @@ REFUSED = {
 def is_refused_at(form, path, request):
     try:
         decode(form, encode(request))
-    except Refused as refused:
+    except ApiError as refused:
         errors = refused.body["errors"]
         for step in path:
             errors = errors.get(str(step), {})
@@ -98,7 +98,7 @@ def test_every_field_can_be_a_number(embeds):
 
 
 def test_only_the_callers_own_credentials_cause_401():
-    assert {name for name, error in ROWS.items() if error.status == 401} == {
+    assert {name for name, error in ERRORS.items() if error.status == 401} == {
         "UNAUTHORIZED",
         "TOKEN_NEEDED",
         "INVALID_TOKEN",

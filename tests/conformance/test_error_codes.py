@@ -5,10 +5,10 @@ from pathlib import Path
 
 import pytest
 
-from hearth.core.errors import ROWS, Error
+from hearth.core.errors import ERRORS, ErrorSpec
 
 FILE = Path(__file__).parent / "js/node_modules/discord-api-types/rest/common.js"
-CODED = {name: row for name, row in ROWS.items() if row.code}
+CODED = {name: row for name, row in ERRORS.items() if row.code}
 
 PEOPLES = {
     *("EFFECT_OUTSIDE_VOICE", "FORWARD_WITH_MORE", "INVITES_PAUSED"),
@@ -39,6 +39,6 @@ def codes() -> dict[str, int]:
 
 @pytest.mark.parametrize("name", CODED)
 def test_error_codes_match_the_reference(name: str, codes: dict[str, int]) -> None:
-    row: Error = CODED[name]
+    row: ErrorSpec = CODED[name]
     assert (row.code in codes.values()) != (name in PEOPLES or row.code > OWN)
     assert codes.get(letters(row.text), row.code) == row.code

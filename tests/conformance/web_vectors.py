@@ -6,33 +6,33 @@
 import json
 from typing import Any
 
-from hearth.core.permissions import resolve
-from tests.conformance.test_permission_worlds import GUILD_ID, NOW_MS, hearth_world, make_world
+from hearth.core.permissions import resolve_permissions
+from tests.conformance.test_random_permissions import GUILD_ID, NOW_MS, random_guild, to_snapshot
 from tests.support.paths import ROOT
 
 FILE = ROOT / "hearth/web/tests/vectors/permissions.json"
-WORLDS = 24
+GUILD_COUNT = 24
 
 
 def vectors() -> list[dict[str, Any]]:
-    """Return worlds in the API's form. Timeouts are in hours from now. `bits` has the results."""
-    return [_vector(f"web-{number}") for number in range(WORLDS)]
+    """Return runtimes in the API's form. Timeouts are in hours from now. `bits` has the results."""
+    return [_vector(f"web-{number}") for number in range(GUILD_COUNT)]
 
 
 def _vector(seed: str) -> dict[str, Any]:
-    world = make_world(seed)
-    snapshot = hearth_world(world)
+    spec = random_guild(seed)
+    snapshot = to_snapshot(spec)
     places = [None, *snapshot.channels.values()]
     return {
         "guild": str(GUILD_ID),
-        "owner": str(world["owner"]),
+        "owner": str(spec["owner"]),
         "roles": [
             {"id": str(x["id"]), "name": x["name"], "permissions": str(x["permissions"])}
-            for x in world["roles"]
+            for x in spec["roles"]
         ],
         "members": [
             {"id": str(x["id"]), "roles": [str(role) for role in x["roles"]], "out": x["out"]}
-            for x in world["members"]
+            for x in spec["members"]
         ],
         "channels": [
             {
@@ -42,25 +42,25 @@ def _vector(seed: str) -> dict[str, Any]:
                 "owner_id": str(x.get("owner", 0)),
                 "permission_overwrites": [
                     {
-                        "id": str(each["id"]),
-                        "type": each["type"],
-                        "allow": str(each["allow"]),
-                        "deny": str(each["deny"]),
+                        "id": str(overwrite["id"]),
+                        "type": overwrite["type"],
+                        "allow": str(overwrite["allow"]),
+                        "deny": str(overwrite["deny"]),
                     }
-                    for each in x["overwrites"]
+                    for overwrite in x["overwrites"]
                 ],
             }
-            for x in world["channels"] + world["threads"]
+            for x in spec["channels"] + spec["threads"]
         ],
         "bits": [
-            [str(resolve(snapshot, member, place, NOW_MS)) for place in places]
+            [str(resolve_permissions(snapshot, member, place, NOW_MS)) for place in places]
             for member in snapshot.members.values()
         ],
     }
 
 
 def text() -> str:
-    """Return the file, with one world per line."""
+    """Return the file, with one runtime per line."""
     return "[\n" + ",\n".join(json.dumps(each) for each in vectors()) + "\n]\n"
 
 

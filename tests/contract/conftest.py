@@ -1,14 +1,14 @@
-"""A `Directory` in memory, in a file and in PostgreSQL, for the tests of this folder."""
+"""A `MetadataStore` in memory, in a file and in PostgreSQL, for the tests of this folder."""
 
 from collections.abc import AsyncIterator
 from pathlib import Path
 
 import pytest
 
-from hearth.store.directory import SqlDirectory
-from tests.contract.worlds import WORLD
-from tests.memory import memory_directory, new_database
-from tests.postgres import shared_directory
+from hearth.store.metadata import SqlMetadataStore
+from tests.contract.samples.entities import ENTITIES
+from tests.support.memory_metadata import memory_store, new_database
+from tests.support.services.postgres import shared_store
 
 
 @pytest.fixture(params=["memory", "file", "postgres"])
@@ -18,21 +18,21 @@ def place(request: pytest.FixtureRequest) -> str:
 
 
 @pytest.fixture
-async def store(place: str, tmp_path: Path) -> AsyncIterator[SqlDirectory]:
+async def store(place: str, tmp_path: Path) -> AsyncIterator[SqlMetadataStore]:
     if place == "postgres":
-        yield await shared_directory()
+        yield await shared_store()
         return
     if place == "memory":
-        opened = await memory_directory()
+        opened = await memory_store()
     else:
         file = tmp_path / "hearth.db"
         file.write_bytes(new_database())
-        opened = await SqlDirectory.open(file)
+        opened = await SqlMetadataStore.open(file)
     yield opened
     await opened.close()
 
 
 @pytest.fixture
-async def populated(store: SqlDirectory) -> SqlDirectory:
-    await store.commit(WORLD, [])
+async def populated(store: SqlMetadataStore) -> SqlMetadataStore:
+    await store.commit(ENTITIES, [])
     return store

@@ -10,7 +10,7 @@ import click
 
 from tests.demo.community import create_demo
 from tests.demo.content import MEMBER, OWNER
-from tests.harness import PASSWORD, Server
+from tests.support.harness import PASSWORD, Server
 
 
 async def serve(server: Server) -> None:

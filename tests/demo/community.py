@@ -16,8 +16,8 @@ from hearth.core.permissions import P
 from tests.demo import content, media
 from tests.demo.content import BOT, MEMBER, OWNER
 from tests.demo.history import import_history
-from tests.harness import PASSWORD, Client, Gateway, Server
-from tests.pictures import data_uri
+from tests.support.harness import PASSWORD, Client, Gateway, Server
+from tests.support.samples.images import data_uri
 
 HEARTBEAT_INTERVAL_S = 20
 
@@ -96,10 +96,10 @@ async def _send_heartbeats(gateway: Gateway) -> None:
 async def create_demo(server: Server) -> Demo:
     """Fill an empty server."""
     clients = {
-        name: server.person(name, PASSWORD if name in (OWNER, MEMBER) else None)
+        name: server.create_user(name, PASSWORD if name in (OWNER, MEMBER) else None)
         for name in content.DISPLAY_NAMES
     }
-    server.operate("add_operator", {"user": OWNER})
+    server.admin_call("add_operator", {"user": OWNER})
     demo = Demo(await import_history(server), clients)
     clients[BOT] = server.bot(BOT, OWNER, demo.guild)
     await _add_images(demo)

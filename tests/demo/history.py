@@ -7,7 +7,7 @@ import time
 from typing import Any
 
 from tests.demo.content import COMMUNITY, DISPLAY_NAMES, OWNER, SMALL_TALK
-from tests.harness import Server
+from tests.support.harness import Server
 
 DAYS = 120
 DISCORD_EPOCH_S = 1_420_070_400
@@ -34,10 +34,10 @@ def _export() -> dict[str, Any]:
     }
 
 
-async def _finished(server: Server, run: dict[str, Any]) -> dict[str, Any]:
+async def _wait_finished(server: Server, run: dict[str, Any]) -> dict[str, Any]:
     while run["state"] in ("checking", "running"):
         await asyncio.sleep(0.05)
-        run = server.operate("show_import", {"id": run["id"]})
+        run = server.admin_call("show_import", {"id": run["id"]})
     return run
 
 
@@ -46,14 +46,14 @@ async def import_history(server: Server) -> int:
     folder = server.data / "imports" / "history"
     folder.mkdir(parents=True)
     (folder / "general.json").write_text(json.dumps(_export()))
-    run = server.operate("check_import", {"kind": "dce", "path": folder.name})
-    await _finished(server, run)
+    run = server.admin_call("check_import", {"kind": "dce", "path": folder.name})
+    await _wait_finished(server, run)
     start = {"id": run["id"], "step": "start", "owner": OWNER, "open_channels": True}
-    run = await _finished(server, server.operate("steer_import", start))
+    run = await _wait_finished(server, server.admin_call("steer_import", start))
     assert run["state"] == "done", run
     for name in DISPLAY_NAMES:
         if name != OWNER:
             server.join(int(run["guild_id"]), name)
         claim = {"guild": run["guild_id"], "author": name, "step": "assign", "user": name}
-        server.operate("steer_author_as_operator", claim)
+        server.admin_call("steer_author_as_operator", claim)
     return int(run["guild_id"])

@@ -9,9 +9,9 @@ import pytest_asyncio
 from playwright.async_api import Browser, async_playwright
 
 from hearth.net.rest.static import DIST
-from tests.e2e.people import ARGS, CHROMIUM, SHELL
-from tests.harness import PASSWORD, Client, Server
-from tests.requirements import missing
+from tests.e2e.support.browser import CHROMIUM, CHROMIUM_ARGS, HEADLESS_SHELL
+from tests.support.harness import PASSWORD, Client, Server
+from tests.support.requirements import missing
 
 Launch = Callable[[Path], Awaitable[Browser]]
 
@@ -23,7 +23,7 @@ def seeded_data(tmp_path_factory: pytest.TempPathFactory) -> Path:
         pytest.skip("the web client is not built: make setup")
     made = Server(tmp_path_factory.mktemp("den") / "data").start()
     for name in ("ann", "bob"):
-        made.operate("create_user", {"username": name, "password": PASSWORD})
+        made.admin_call("create_user", {"username": name, "password": PASSWORD})
     guild, _ = made.guild("Den", "ann")
     made.join(guild, "bob")
     assert made.stop() == 0
@@ -47,7 +47,7 @@ async def clients(server: Server) -> AsyncIterator[Callable[[str], Client]]:
     made: list[Client] = []
 
     def client(name: str) -> Client:
-        token = server.operate("create_token", {"user": name})["token"]
+        token = server.admin_call("create_token", {"user": name})["token"]
         made.append(Client(server, 0, token, name=name))
         return made[-1]
 
@@ -69,7 +69,7 @@ async def launch() -> AsyncIterator[Launch]:
         async def launched(program: Path) -> Browser:
             if program not in running:
                 running[program] = await playwright.chromium.launch(
-                    executable_path=program, args=ARGS
+                    executable_path=program, args=CHROMIUM_ARGS
                 )
             return running[program]
 
@@ -81,14 +81,14 @@ async def launch() -> AsyncIterator[Launch]:
 @pytest_asyncio.fixture(scope="session", loop_scope="session")
 async def chromium(launch: Launch) -> Browser:
     """A shared browser, for fixtures that keep pages over several tests."""
-    return await launch(SHELL if SHELL.exists() else CHROMIUM)
+    return await launch(HEADLESS_SHELL if HEADLESS_SHELL.exists() else CHROMIUM)
 
 
 @pytest_asyncio.fixture(loop_scope="session")
 async def browser(launch: Launch, request: pytest.FixtureRequest) -> AsyncIterator[Browser]:
     """A shared browser, without anything from other tests."""
-    is_whole = request.node.get_closest_marker("whole_browser") or not SHELL.exists()
-    shared = await launch(CHROMIUM if is_whole else SHELL)
+    is_whole = request.node.get_closest_marker("whole_browser") or not HEADLESS_SHELL.exists()
+    shared = await launch(CHROMIUM if is_whole else HEADLESS_SHELL)
     yield shared
     for context in shared.contexts:
         await context.close()
@@ -96,7 +96,7 @@ async def browser(launch: Launch, request: pytest.FixtureRequest) -> AsyncIterat
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     """Run all tests of this folder on the event loop of the session, as the browser needs."""
-    here = f"{Path(__file__).parent}/"
+    folder = f"{Path(__file__).parent}/"
     for item in items:
-        if str(item.path).startswith(here):
+        if str(item.path).startswith(folder):
             item.add_marker(pytest.mark.asyncio(loop_scope="session"), append=False)

@@ -6,13 +6,13 @@ from pathlib import Path
 
 import pytest
 
-from tests.packages.roots import NATIVE, RELEASE_URL, Release, need, output
+from tests.packages.chroot import NATIVE, RELEASE_URL, Release, output, require_programs
 
 
 @pytest.fixture(scope="session")
 def keys(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Return a folder with the files `public` and `secret` of minisign."""
-    need("minisign")
+    require_programs("minisign")
     folder = tmp_path_factory.mktemp("keys")
     output("minisign", "-G", "-W", "-p", folder / "public", "-s", folder / "secret")
     return folder
@@ -46,7 +46,7 @@ def place(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     """Allow these tests more time, because the first one builds the release."""
-    here = f"{Path(__file__).parent}/"
+    folder = f"{Path(__file__).parent}/"
     for item in items:
-        if str(item.path).startswith(here):
+        if str(item.path).startswith(folder):
             item.add_marker(pytest.mark.timeout(1800))

@@ -4,15 +4,20 @@ from pathlib import Path
 
 import pytest
 
-from tests import earlier
-from tests.doors.maintenance import task
-from tests.doors.test_recovery import back_up, confirmation, go_back, step
-from tests.doors.test_recovery_sftp import PASSWORD, typed
-from tests.earlier import FILES, TEXTS, history
-from tests.harness import own_port
-from tests.packages.roots import Release, Root
-from tests.packages.test_forms import executable
-from tests.sftp_server import SftpServer
+from tests.integration.backups.test_console_restore import (
+    back_up,
+    confirmation,
+    run_restarting_step,
+    step,
+)
+from tests.integration.backups.test_console_restore_sftp import PASSWORD, typed
+from tests.integration.support.maintenance import run_task
+from tests.packages.chroot import Chroot, Release
+from tests.packages.test_formats import executable
+from tests.support import earlier_versions
+from tests.support.earlier_versions import FILES, TEXTS, history
+from tests.support.harness import reserve_port
+from tests.support.services.sftp import SftpServer
 
 
 @pytest.mark.slow
@@ -20,9 +25,9 @@ from tests.sftp_server import SftpServer
 async def test_the_executable_restores_and_starts_itself_anew(
     release: Release, place: Path, workers: str, kind: str
 ) -> None:
-    server = executable(release, Root(place / "root"))
+    server = executable(release, Chroot(place / "root"))
     server.root.variables |= {
-        "HEARTH_HTTP_LISTEN": f"127.0.0.1:{own_port()}",
+        "HEARTH_HTTP_LISTEN": f"127.0.0.1:{reserve_port()}",
         "HEARTH_PREVIEWS_ENABLED": "false",
         "HEARTH_SERVER_WORKERS": workers,
     }
@@ -30,15 +35,15 @@ async def test_the_executable_restores_and_starts_itself_anew(
         sftp.password = PASSWORD
         server.start()
         try:
-            lived = await earlier.live(server)
+            lived = await earlier_versions.populate(server)
             first = await back_up(server, typed(sftp) if kind == "sftp" else Path("/place"))
-            server.person("bob")
+            server.create_user("bob")
             assert await step(server, "prepare", **first) == ""
-            state = await go_back(server, "restore", **confirmation(server))
+            state = await run_restarting_step(server, "restore", **confirmation(server))
             assert state["machine"]["recovery"]["last"]["failure"] == ""
-            assert "bob" not in str(server.operate("list_users", {}))
+            assert "bob" not in str(server.admin_call("list_users", {}))
             assert await history(server, lived) == [*TEXTS, *FILES]
-            assert await task(server, "check") == await task(server, "backup_test") == []
+            assert await run_task(server, "check") == await run_task(server, "backup_test") == []
             assert await step(server, "delete_kept") == ""
         finally:
             status = server.stop()

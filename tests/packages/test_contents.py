@@ -1,4 +1,4 @@
-"""The contents of a release: libraries, hashes, signatures, the bill of materials and licences."""
+"""The contents of a release: libraries, hashes, signatures, the bill of materials and licenses."""
 
 import importlib
 import json
@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.packages.roots import PACKAGES, Release, Root, output
-from tests.photos import heic, quadrants
+from tests.packages.chroot import PACKAGES, Chroot, Release, output
 from tests.support.paths import ROOT
+from tests.support.samples.photos import heic, quadrants
 
 LOAD_EVERYTHING = """
 import importlib, pathlib, ssl, sys, zoneinfo
@@ -29,7 +29,7 @@ print(len(ssl.create_default_context().get_ca_certs()))
 
 
 def test_all_libraries_load_in_an_empty_root(tree: Path, place: Path) -> None:
-    root = Root(place / "root")
+    root = Chroot(place / "root")
     output("cp", "--archive", "--link", tree, root.folder / "tree")
     authorities = output(*root.command("/tree/bin/python3", "-c", LOAD_EVERYTHING))
     assert int(authorities) > 50
@@ -57,16 +57,18 @@ def test_every_file_has_a_hash_and_a_signature(release: Release, keys: Path, tre
 
 def test_a_package_knows_its_name_and_its_release_page(tree: Path) -> None:
     assert output(tree / "bin/hearth", "--help").startswith("Usage: hearth ")
-    code = "from hearth.server.installation import release_url; print(release_url())"
+    code = "from hearth.server.upgrades.installation import release_url; print(release_url())"
     assert output(tree / "bin/python3", "-c", code) == "https://example.org/SHA256SUMS\n"
 
 
 def test_the_bill_and_the_licences_name_the_bundled_software(release: Release, tree: Path) -> None:
     bill = json.loads(release.file(".cdx.json").read_text())
-    names = {each["name"] for each in bill["components"]}
+    names = {component["name"] for component in bill["components"]}
     assert {"libc6", "libssl3", "python3.11-minimal", "psycopg", "acsylla", "solid-js"} <= names
     assert not {"av", "pip", "vite"} & names
-    wheels = [each for each in bill["components"] if each["purl"].startswith("pkg:pypi/")]
+    wheels = [
+        component for component in bill["components"] if component["purl"].startswith("pkg:pypi/")
+    ]
     assert len(wheels) == len([*(tree / PACKAGES).glob("*.dist-info")]) - 1  # Hearth's own
     licences = release.file(".licenses.txt").read_text()
     assert [name for name in names if name not in licences] == []

@@ -12,9 +12,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.packages.roots import need, output
-from tests.requirements import require_chown
+from tests.packages.chroot import output, require_programs
 from tests.support.paths import ROOT
+from tests.support.requirements import require_chown
 
 DYNAMIC_ID, STRANGER = 62_345, 1234
 CONFIG = "etc/hearth/config.toml"
@@ -34,7 +34,7 @@ def package(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 @pytest.fixture(params=["systemd-sysusers", "useradd"])
 def root(request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """Return the root of a system that creates users with one of these programs."""
-    need("dpkg", request.param)
+    require_programs("dpkg", request.param)
     require_chown(DYNAMIC_ID, DYNAMIC_ID)
     if request.param == "useradd":
         (tmp_path / "bin").mkdir()

@@ -11,8 +11,8 @@ from pathlib import Path
 import pytest
 
 from hearth import __version__
-from tests.packages.roots import Release, output
-from tests.requirements import probe
+from tests.packages.chroot import Release, output
+from tests.support.requirements import probe
 
 VERSION = f"hearth, version {__version__}\n"
 
@@ -71,7 +71,7 @@ def test_the_operators_authorities_come_first(tree: Path) -> None:
         assert output(*show, env={}) == f"{system}\n"
 
 
-def test_a_folder_that_others_can_change_is_refused(release: Release, place: Path) -> None:
+def test_a_folder_that_others_can_change_is_rejected(release: Release, place: Path) -> None:
     place.chmod(0o777)
     assert "other users can write to it" in refusal(release.file(), HEARTH_UNPACKED=place)
     assert [*place.iterdir()] == []
@@ -111,7 +111,7 @@ def test_starts_at_once_share_one_tree_and_remove_old_ones(
     fcntl.flock(held, fcntl.LOCK_SH)
     words, env = (release.file(), "--version"), {"HEARTH_UNPACKED": str(place)}
     starts = [subprocess.Popen(words, env=env, stdout=subprocess.PIPE, text=True) for _ in range(2)]
-    said = [each.communicate()[0] for each in starts]
+    said = [start.communicate()[0] for start in starts]
     os.close(held)
     assert said == [VERSION] * 2
     assert {each.name for each in place.iterdir()} == {tree.name, running, previous, "notes"}

@@ -2,10 +2,10 @@
 
 import asyncio
 
-from hearth.core.ports.voice import MICROPHONE
-from tests.sfu.conftest import Rig, until
-from tests.sfu.peer import OPUS, TestPeer
-from tests.sfu.told import ALL
+from hearth.core.voice.ports import MICROPHONE
+from tests.sfu.conftest import SfuRig, until
+from tests.sfu.support.listener import ALL_PERMISSIONS
+from tests.sfu.support.peer import OPUS, TestPeer
 
 
 def heard(browser: TestPeer, payload: bytes) -> list[int]:
@@ -13,7 +13,7 @@ def heard(browser: TestPeer, payload: bytes) -> list[int]:
     return [ssrc for ssrc, stream in browser.received.items() if payload in stream.payloads]
 
 
-async def spoken(rig: Rig, who: TestPeer, to: TestPeer, payload: bytes) -> int:
+async def spoken(rig: SfuRig, who: TestPeer, to: TestPeer, payload: bytes) -> int:
     """Send audio until the other browser receives it. Return the SSRC of the received packets."""
 
     def said() -> bool:
@@ -24,7 +24,7 @@ async def spoken(rig: Rig, who: TestPeer, to: TestPeer, payload: bytes) -> int:
     return heard(to, payload)[0]
 
 
-async def test_two_participants_hear_each_other(rig: Rig):
+async def test_two_participants_hear_each_other(rig: SfuRig):
     one, of_one = await rig.join(1, 11)
     two, of_two = await rig.join(1, 12)
     at_two = await spoken(rig, of_one, of_two, b"from one")
@@ -40,7 +40,7 @@ async def test_two_participants_hear_each_other(rig: Rig):
     assert of_one.bad == of_two.bad == 0
 
 
-async def test_participants_hear_neither_themselves_nor_other_rooms(rig: Rig):
+async def test_participants_hear_neither_themselves_nor_other_rooms(rig: SfuRig):
     _, of_one = await rig.join(1, 11)
     _, of_two = await rig.join(1, 12)
     _, of_other = await rig.join(2, 13)
@@ -48,7 +48,7 @@ async def test_participants_hear_neither_themselves_nor_other_rooms(rig: Rig):
     assert of_one.packets == of_other.packets == 0
 
 
-async def test_sequence_numbers_have_no_gaps(rig: Rig):
+async def test_sequence_numbers_have_no_gaps(rig: SfuRig):
     _, of_one = await rig.join(1, 11)
     _, of_two = await rig.join(1, 12)
     ssrc = await spoken(rig, of_one, of_two, b"hello")
@@ -64,7 +64,7 @@ async def test_sequence_numbers_have_no_gaps(rig: Rig):
     } == {960}
 
 
-async def test_sequence_numbers_for_new_listeners_start_low(rig: Rig):
+async def test_sequence_numbers_for_new_listeners_start_low(rig: SfuRig):
     """With a high first number, losing the first packets would break SRTP's rollover counter."""
     _, of_one = await rig.join(1, 11)
     _, of_two = await rig.join(1, 12)
@@ -73,7 +73,7 @@ async def test_sequence_numbers_for_new_listeners_start_low(rig: Rig):
     assert of_two.received[ssrc].sequences[0] < 32_768
 
 
-async def test_permission_changes_apply_from_the_next_packet(rig: Rig):
+async def test_permission_changes_apply_from_the_next_packet(rig: SfuRig):
     one, of_one = await rig.join(1, 11)
     two, of_two = await rig.join(1, 12)
     ssrc = await spoken(rig, of_one, of_two, b"a")
@@ -84,21 +84,21 @@ async def test_permission_changes_apply_from_the_next_packet(rig: Rig):
         """Return whether the server has received the last packet."""
         return reception.highest + 1 & 0xFFFF == of_one.numbers[of_one.ssrc]
 
-    one.allow(ALL._replace(audio_in=False))
+    one.set_permissions(ALL_PERMISSIONS._replace(audio_in=False))
     of_one.say(b"muted")
     await until(arrived)
-    one.allow(ALL)
+    one.set_permissions(ALL_PERMISSIONS)
     await spoken(rig, of_one, of_two, b"b")
-    two.allow(ALL._replace(audio_out=False))
+    two.set_permissions(ALL_PERMISSIONS._replace(audio_out=False))
     of_one.say(b"to the deaf")
     await until(arrived)
-    two.allow(ALL)
+    two.set_permissions(ALL_PERMISSIONS)
     await spoken(rig, of_one, of_two, b"c")
     assert not {b"muted", b"to the deaf"} & {*of_two.received[ssrc].payloads}
     assert of_two.bad == 0
 
 
-async def test_sequence_numbers_continue_when_a_slot_gets_a_new_speaker(rig: Rig):
+async def test_sequence_numbers_continue_when_a_slot_gets_a_new_speaker(rig: SfuRig):
     one, of_one = await rig.join(1, 11)
     _, of_two = await rig.join(1, 12, audio_slots=1)
     _, of_three = await rig.join(1, 13)
@@ -118,7 +118,7 @@ async def test_sequence_numbers_continue_when_a_slot_gets_a_new_speaker(rig: Rig
     assert all(step < 48_000 * 20 or step > (1 << 32) - 48_000 for step in times)
 
 
-async def test_speaking_and_silence_are_each_reported_once(rig: Rig):
+async def test_speaking_and_silence_are_each_reported_once(rig: SfuRig):
     _, of_one = await rig.join(1, 11)
 
     def loud() -> bool:
@@ -135,7 +135,7 @@ async def test_speaking_and_silence_are_each_reported_once(rig: Rig):
     assert rig.told.spoken == [(11, MICROPHONE), (11, 0)]
 
 
-async def test_only_the_loudest_speakers_are_forwarded(rig: Rig):
+async def test_only_the_loudest_speakers_are_forwarded(rig: SfuRig):
     rig.sfu.loudest = 2
     _, listener = await rig.join(1, 10, audio_slots=4, microphone=False)
     speakers = [(await rig.join(1, 11 + each, audio_slots=0))[1] for each in range(4)]
@@ -150,8 +150,8 @@ async def test_only_the_loudest_speakers_are_forwarded(rig: Rig):
     await until(lambda: audible() and heard(listener, b"2") and heard(listener, b"3"))
 
 
-async def test_a_wrong_certificate_fingerprint_ends_the_connection(rig: Rig):
-    peer, browser = rig.sfu.join(1, 11, ALL), rig.browser()
+async def test_a_wrong_certificate_fingerprint_ends_the_connection(rig: SfuRig):
+    peer, browser = rig.sfu.join(1, 11, ALL_PERMISSIONS), rig.browser()
     offer = browser.offer()
     fingerprint = browser.identity.fingerprint
     wrong = fingerprint.translate(str.maketrans("0123456789ABCDEF", "123456789ABCDEF0"))
@@ -161,7 +161,7 @@ async def test_a_wrong_certificate_fingerprint_ends_the_connection(rig: Rig):
     assert peer.webrtc.rx is None
 
 
-async def test_packets_from_unverified_addresses_are_ignored(rig: Rig):
+async def test_packets_from_unverified_addresses_are_ignored(rig: SfuRig):
     peer, of_one = await rig.join(1, 11)
     stranger = rig.browser()
     stranger.remote = of_one.remote
@@ -180,7 +180,7 @@ async def test_packets_from_unverified_addresses_are_ignored(rig: Rig):
     assert stranger.packets == 0
 
 
-async def test_a_connectivity_check_moves_a_connection_to_a_new_address(rig: Rig):
+async def test_a_connectivity_check_moves_a_connection_to_a_new_address(rig: SfuRig):
     peer, of_one = await rig.join(1, 11)
     _, of_two = await rig.join(1, 12)
     await spoken(rig, of_two, of_one, b"before")

@@ -8,12 +8,12 @@ from typing import Any
 import pytest
 from playwright.async_api import Browser, Page, async_playwright
 
-from hearth.core.ports.voice import May
+from hearth.core.voice.ports import MediaPermissions
 from hearth.sfu.room import Peer
-from tests.e2e.people import ARGS, CHROMIUM
-from tests.sfu.conftest import Rig
-from tests.sfu.relay import Relay
-from tests.sfu.told import ALL
+from tests.e2e.support.browser import CHROMIUM, CHROMIUM_ARGS
+from tests.sfu.conftest import SfuRig
+from tests.sfu.support.listener import ALL_PERMISSIONS
+from tests.sfu.support.network import LossyRelay
 
 PAGE = (Path(__file__).parent / "page.html").read_text()
 WAIT_S = 60.0
@@ -36,7 +36,9 @@ async def chromium() -> AsyncIterator[Browser]:
         "--autoplay-policy=no-user-gesture-required",
     ]
     async with async_playwright() as playwright:
-        running = await playwright.chromium.launch(executable_path=CHROMIUM, args=[*ARGS, *more])
+        running = await playwright.chromium.launch(
+            executable_path=CHROMIUM, args=[*CHROMIUM_ARGS, *more]
+        )
         yield running
         await running.close()
 
@@ -91,7 +93,7 @@ class Person:
 
 
 async def come(
-    rig: Rig,
+    rig: SfuRig,
     chromium: Browser,
     user_id: int,
     *,
@@ -100,8 +102,8 @@ async def come(
     simulcast: bool = True,
     audio: int = 4,
     video: int = 0,
-    may: May = ALL,
-    by: Relay | None = None,
+    may: MediaPermissions = ALL_PERMISSIONS,
+    by: LossyRelay | None = None,
 ) -> Person:
     """Add a participant to room 1, optionally through a bad network."""
     page = await (await chromium.new_context()).new_page()
@@ -123,19 +125,19 @@ async def come(
     return Person(peer, page)
 
 
-async def test_two_browsers_hear_each_other(rig: Rig, chromium: Browser):
+async def test_two_browsers_hear_each_other(rig: SfuRig, chromium: Browser):
     one = await come(rig, chromium, 11, tone=440)
     two = await come(rig, chromium, 12, tone=880)
     await one.hears(880)
     await two.hears(440)
-    one.peer.allow(ALL._replace(audio_in=False))
+    one.peer.set_permissions(ALL_PERMISSIONS._replace(audio_in=False))
     await two.hears()
-    one.peer.allow(ALL)
+    one.peer.set_permissions(ALL_PERMISSIONS)
     await two.hears(440)
     assert {user for user, flags in rig.told.spoken if flags} == {11, 12}
 
 
-async def test_a_sixth_participant_is_heard_after_adding_a_slot(rig: Rig, chromium: Browser):
+async def test_a_sixth_participant_is_heard_after_adding_a_slot(rig: SfuRig, chromium: Browser):
     tones = [300.0, 500.0, 700.0, 900.0, 1100.0]
     people = [
         await come(rig, chromium, 11 + number, tone=tone) for number, tone in enumerate(tones)
@@ -152,7 +154,7 @@ async def test_a_sixth_participant_is_heard_after_adding_a_slot(rig: Rig, chromi
     await people[0].hears(*tones[2:], 1300.0)
 
 
-async def test_viewers_see_a_camera_in_the_requested_layer(rig: Rig, chromium: Browser):
+async def test_viewers_see_a_camera_in_the_requested_layer(rig: SfuRig, chromium: Browser):
     one = await come(rig, chromium, 11, camera=(960, 540), audio=0)
     two = await come(rig, chromium, 12, audio=0, video=1)
 
@@ -169,19 +171,19 @@ async def test_viewers_see_a_camera_in_the_requested_layer(rig: Rig, chromium: B
         await until(so)
 
     await seen(960)
-    stream = next(each for each in one.peer.streams if each.kind == "video")
-    two.peer.want(100, {stream.ssrc: 100}, {stream.ssrc: 160 * 90})
+    stream = next(stream for stream in one.peer.streams if stream.kind == "video")
+    two.peer.set_subscriptions(100, {stream.ssrc: 100}, {stream.ssrc: 160 * 90})
     await seen(240)
-    two.peer.want(100, {stream.ssrc: 100}, {stream.ssrc: 480 * 270})
+    two.peer.set_subscriptions(100, {stream.ssrc: 100}, {stream.ssrc: 480 * 270})
     await seen(480)
-    two.peer.want(100, {}, {})
+    two.peer.set_subscriptions(100, {}, {})
     await seen(960)
     (inbound,) = await two.stats("inbound-rtp", kind="video")
     assert inbound["packetsLost"] <= 0
     # A browser raises its bitrate only if the server reports when packets arrived.
     outbound = await one.stats("outbound-rtp", kind="video")
     assert {each["rid"] for each in outbound if each["packetsSent"]} == {"q", "h", "f"}
-    two.peer.want(0, {}, {})
+    two.peer.set_subscriptions(0, {}, {})
 
     async def paused() -> bool:
         return rig.told.demands[-1] == (11, {stream.ssrc: 0})
@@ -190,15 +192,15 @@ async def test_viewers_see_a_camera_in_the_requested_layer(rig: Rig, chromium: B
 
 
 @pytest.fixture
-async def relay(rig: Rig) -> AsyncIterator[Relay]:
+async def relay(rig: SfuRig) -> AsyncIterator[LossyRelay]:
     """Create a network in front of the media server. It is good at first."""
-    made = Relay(("127.0.0.1", rig.sfu.port), seed=6)
+    made = LossyRelay(("127.0.0.1", rig.sfu.port), seed=6)
     yield made
     made.close()
 
 
 async def test_audio_and_video_survive_packet_loss_and_outages(
-    rig: Rig, chromium: Browser, relay: Relay
+    rig: SfuRig, chromium: Browser, relay: LossyRelay
 ):
     one = await come(rig, chromium, 11, tone=440, camera=(640, 360), audio=0)
     two = await come(rig, chromium, 12, audio=1, video=1, by=relay)
@@ -216,7 +218,7 @@ async def test_audio_and_video_survive_packet_loss_and_outages(
 
     async def steady() -> bool:
         strengths = await two.page.evaluate("strengths.slice(-100)")
-        return len(strengths) == 100 and sum(each > AUDIBLE for each in strengths) >= 95
+        return len(strengths) == 100 and sum(strength > AUDIBLE for strength in strengths) >= 95
 
     await until(steady)
     (inbound,) = await two.stats("inbound-rtp", kind="audio")

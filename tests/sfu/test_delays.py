@@ -6,19 +6,19 @@ from itertools import permutations
 import pytest
 
 from hearth.sfu import rtcp
-from hearth.sfu.dtls import HANDSHAKE_S
 from hearth.sfu.room import Peer
 from hearth.sfu.routing import RoutingInput
-from hearth.sfu.webrtc_transport import UNBOUND, WebRtcTransport
-from tests.sfu.call import Call, virtual
-from tests.sfu.conftest import Rig
-from tests.sfu.film import Watch
-from tests.sfu.peer import VP8, TestPeer
-from tests.sfu.relay import Relay
-from tests.sfu.test_udpvoice import HOME, Wire
+from hearth.sfu.transport.dtls import HANDSHAKE_TIMEOUT_S
+from hearth.sfu.transport.webrtc import MAX_UNBOUND, WebRtcTransport
+from tests.sfu.conftest import SfuRig
+from tests.sfu.support.call import Call, virtual
+from tests.sfu.support.listener import ALL_PERMISSIONS
+from tests.sfu.support.network import LossyRelay
+from tests.sfu.support.peer import VP8, TestPeer
+from tests.sfu.support.video import VideoReceiver
+from tests.sfu.test_bot_udp import BOT_ADDRESS, Wire
 from tests.sfu.test_video import Camera
-from tests.sfu.told import ALL
-from tests.voicebot import GCM, Crypt, discovery
+from tests.support.voice_bot import GCM, PacketCipher, discovery
 
 
 async def heard(call: Call, speaker: TestPeer, listener: TestPeer, word: bytes) -> None:
@@ -31,14 +31,14 @@ async def heard(call: Call, speaker: TestPeer, listener: TestPeer, word: bytes) 
     await call.until(arrived, 3)
 
 
-async def test_every_input_of_a_receiver_list_invalidates_it(rig: Rig) -> None:
+async def test_every_input_of_a_receiver_list_invalidates_it(rig: SfuRig) -> None:
     # These never change, or change in place, or only together with `Room.changed`.
     exempt = {"peer", "room", "destination"}
     peer, _ = await rig.join(1, 11)
     readers = [Peer.bots, WebRtcTransport.target]
     readers += [each.fget for each in vars(WebRtcTransport).values() if isinstance(each, property)]
     codes = [reader.__code__ for reader in readers]
-    codes += [each for code in codes for each in code.co_consts if hasattr(each, "co_names")]
+    codes += [const for code in codes for const in code.co_consts if hasattr(const, "co_names")]
     names = {name for code in codes for name in code.co_names} - exempt
     inputs = [(owner, name) for owner in (peer, peer.webrtc) for name in names & vars(owner).keys()]
     assert {"bot", "may", "address"} <= {name for _, name in inputs}
@@ -53,47 +53,47 @@ async def test_every_input_of_a_receiver_list_invalidates_it(rig: Rig) -> None:
 async def test_a_bot_hears_a_speaker_after_any_order_of_steps() -> None:
     for order in permutations(("discover", "discover again", "select", "undeafen", "other joins")):
         wire = Wire()
-        speaker = wire.sfu.join(1, 12, ALL)
-        bot = wire.sfu.join(1, 11, ALL._replace(audio_out=False))
-        wire.media.bots.expect(bot, HOME[0])
+        speaker = wire.sfu.join(1, 12, ALL_PERMISSIONS)
+        bot = wire.sfu.join(1, 11, ALL_PERMISSIONS._replace(audio_out=False))
+        wire.media.bots.expect(bot, BOT_ADDRESS[0])
         key = b""
         for sequence, step in enumerate(order):
-            speaker.heard(sequence, 0, False, b"early")
+            speaker.receive_bot_audio(sequence, 0, False, b"early")
             if step == "select":
                 key = wire.media.bots.select(bot, GCM)
             elif step == "undeafen":
-                bot.allow(ALL)
+                bot.set_permissions(ALL_PERMISSIONS)
             elif step == "other joins":
-                wire.sfu.join(1, 13, ALL)
+                wire.sfu.join(1, 13, ALL_PERMISSIONS)
             else:
                 wire.come(discovery(bot.ssrc))
         wire.sent.clear()
-        speaker.heard(9, 0, False, b"now")
-        assert [Crypt(GCM, key).open(data) for data, _ in wire.sent] == [b"now"], order
+        speaker.receive_bot_audio(9, 0, False, b"now")
+        assert [PacketCipher(GCM, key).open(data) for data, _ in wire.sent] == [b"now"], order
         wire.sfu.close()
 
 
 @pytest.mark.parametrize(
     ("signaling_s", "delay_s", "jitter_s"),
-    [(0.05, 0.025, 0), (0.4, 0.3, 0), (0.2, 0.1, 0.03), (HANDSHAKE_S + 1, 0.05, 0)],
+    [(0.05, 0.025, 0), (0.4, 0.3, 0), (0.2, 0.1, 0.03), (HANDSHAKE_TIMEOUT_S + 1, 0.05, 0)],
 )
 def test_a_distant_browser_joins_a_call(signaling_s: float, delay_s: float, jitter_s: float):
     @virtual
     async def scenario(call: Call) -> None:
         _, speaker, _ = await call.come(1)
         await call.films(2, {"q": 50e3})
-        relay = Relay(("127.0.0.1", call.sfu.port), 3)
+        relay = LossyRelay(("127.0.0.1", call.sfu.port), 3)
         call.closing.append(relay)
         relay.up.delay_s = relay.down.delay_s = delay_s
         relay.up.rate = relay.down.rate = 10e6
-        peer, browser = call.sfu.join(1, 3, ALL), call.browser(video_slots=1)
+        peer, browser = call.sfu.join(1, 3, ALL_PERMISSIONS), call.browser(video_slots=1)
         speaker.say(b"before the offer")
         await asyncio.sleep(delay_s)
         answer = await peer.offer(browser.offer())
         speaker.say(b"before the answer")
         await asyncio.sleep(signaling_s)
         browser.answered(relay.lead(answer))
-        watch = Watch(browser)
+        watch = VideoReceiver(browser)
         call.closing.append(watch)
         await call.until(lambda: speaker.say(b"early") or browser.connected.is_set(), 5)
         # OpenSSL retransmits by the real clock, so reordering starts after DTLS.
@@ -107,16 +107,18 @@ def test_a_distant_browser_joins_a_call(signaling_s: float, delay_s: float, jitt
 
 
 @pytest.mark.slow
-async def test_handshakes_survive_reordered_datagrams(rig: Rig) -> None:
+async def test_handshakes_survive_reordered_datagrams(rig: SfuRig) -> None:
     call = Call(rig.sfu, rig.told)
     _, speaker = await rig.join(1, 1)
 
     async def join(seed: int) -> None:
-        relay = Relay(("127.0.0.1", rig.sfu.port), seed)
+        relay = LossyRelay(("127.0.0.1", rig.sfu.port), seed)
         call.closing.append(relay)
         relay.up.jitter_s = relay.down.jitter_s = 0.05
         browser = rig.browser()
-        browser.answered(relay.lead(await rig.sfu.join(1, seed, ALL).offer(browser.offer())))
+        browser.answered(
+            relay.lead(await rig.sfu.join(1, seed, ALL_PERMISSIONS).offer(browser.offer()))
+        )
         await call.until(browser.connected.is_set, 30)
         await heard(call, speaker, browser, b"hello")
 
@@ -137,19 +139,19 @@ async def test_media_continues_while_answers_to_ice_restarts_are_late(call: Call
 @virtual
 async def test_late_packets_of_ended_streams_do_not_block_a_new_one(call: Call):
     (_, speaker, _), (_, listener, _) = await call.come(1), await call.come(2)
-    for ssrc in range(1, UNBOUND + 1):
+    for ssrc in range(1, MAX_UNBOUND + 1):
         speaker.send_raw(speaker.seal(speaker.packet(VP8, ssrc, 1, 1, b"late")))
     await heard(call, speaker, listener, b"new")
 
 
 @virtual
 async def test_a_bot_is_heard_after_its_numbers_wrapped_while_it_was_muted(call: Call):
-    bot, (_, listener, _) = call.sfu.join(1, 1, ALL), await call.come(2)
-    bot.heard(1, 0, False, b"before")
-    bot.allow(ALL._replace(audio_in=False))
+    bot, (_, listener, _) = call.sfu.join(1, 1, ALL_PERMISSIONS), await call.come(2)
+    bot.receive_bot_audio(1, 0, False, b"before")
+    bot.set_permissions(ALL_PERMISSIONS._replace(audio_in=False))
     await asyncio.sleep(2)
-    bot.allow(ALL)
-    bot.heard(40_000, 0, False, b"after")
+    bot.set_permissions(ALL_PERMISSIONS)
+    bot.receive_bot_audio(40_000, 0, False, b"after")
     await call.until(lambda: any(b"after" in s.payloads for s in listener.received.values()), 1)
 
 
@@ -170,4 +172,4 @@ async def test_late_and_lost_video_packets_arrive_throughout_a_long_call(call: C
         assert viewer.received[media].payloads[-1] == payload
         viewer.send_rtcp(rtcp.nack(1, media, viewer.received[media].sequences[-1:]))
         await asyncio.sleep(0.3)
-        assert payload in [each[2:] for each in viewer.received[repair].payloads]
+        assert payload in [payload[2:] for payload in viewer.received[repair].payloads]

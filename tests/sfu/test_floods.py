@@ -3,11 +3,11 @@
 import asyncio
 import socket
 
-from hearth.sfu.dtls import HANDSHAKE_S
-from hearth.sfu.tcp import PROVE_S
-from tests.sfu.call import Call, virtual
-from tests.sfu.peer import TestPeer
-from tests.sfu.told import ALL
+from hearth.sfu.transport.dtls import HANDSHAKE_TIMEOUT_S
+from hearth.sfu.transport.tcp import AUTH_TIMEOUT_S
+from tests.sfu.support.call import Call, virtual
+from tests.sfu.support.listener import ALL_PERMISSIONS
+from tests.sfu.support.peer import TestPeer
 
 
 @virtual
@@ -44,12 +44,12 @@ async def test_a_repeated_packet_is_forwarded_only_once(call: Call):
 async def test_unfinished_handshakes_time_out_and_get_few_bytes(call: Call):
     half: list[TestPeer] = []
     for number in range(20):
-        peer, browser = call.sfu.join(1, 100 + number, ALL), call.browser(keep=False)
+        peer, browser = call.sfu.join(1, 100 + number, ALL_PERMISSIONS), call.browser(keep=False)
         browser.half = True
         browser.answered(await peer.offer(browser.offer()))
         half.append(browser)
     await call.until(lambda: all(each.handshake_octets for each in half), 5)
-    await call.until(lambda: len(call.told.gone) == len(half), HANDSHAKE_S + 1)
+    await call.until(lambda: len(call.told.gone) == len(half), HANDSHAKE_TIMEOUT_S + 1)
     assert {why for _, why in call.told.gone} == {"handshake took too long"}
     # Only a verified address gets the certificate, and only a few times.
     assert max(each.handshake_octets for each in half) < 6000
@@ -109,11 +109,11 @@ async def test_packets_without_credentials_get_no_answer(call: Call):
 
 @virtual
 async def test_tcp_connections_without_valid_packets_are_closed(call: Call):
-    await call.sfu.load()
+    await call.sfu.load_webrtc()
     loop = asyncio.get_running_loop()
 
     def made() -> asyncio.Protocol:
-        stream = call.sfu.stream(lambda: None)
+        stream = call.sfu.accept_tcp(lambda: None)
         assert stream is not None
         return stream
 
@@ -125,10 +125,10 @@ async def test_tcp_connections_without_valid_packets_are_closed(call: Call):
     loud[1].write(b"\x00\x04abcd\xff\xff" + bytes(100))
     # An oversized frame ends its connection at once. Silence ends a connection later.
     assert await _ended(loud[0])
-    assert loop.time() - began < PROVE_S
+    assert loop.time() - began < AUTH_TIMEOUT_S
     for reader, _ in quiet:
         assert await _ended(reader)
-    assert loop.time() - began < 2 * PROVE_S
+    assert loop.time() - began < 2 * AUTH_TIMEOUT_S
     for _, writer in (loud, *quiet):
         writer.close()
     server.close()

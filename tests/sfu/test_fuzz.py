@@ -8,15 +8,15 @@ import time
 import pytest
 
 from hearth.sfu import rtcp, rtp, sdp
-from hearth.sfu.borrowed import srtp_protect_rtcp
-from hearth.sfu.icelite import ADDRESSES_OF_ONE
 from hearth.sfu.sources import TokenBucket
-from hearth.sfu.webrtc_transport import REPORTERS, SOURCES, UNBOUND
-from tests.sfu.conftest import Rig, until
-from tests.sfu.peer import OPUS, RTX, VP8, TestPeer
+from hearth.sfu.transport.aiortc_internals import srtp_protect_rtcp
+from hearth.sfu.transport.ice_lite import MAX_ADDRESSES_PER_AGENT
+from hearth.sfu.transport.webrtc import MAX_REPORTERS, MAX_SOURCES, MAX_UNBOUND
+from tests.sfu.conftest import SfuRig, until
+from tests.sfu.support.listener import ALL_PERMISSIONS
+from tests.sfu.support.peer import OPUS, RTX, VP8, TestPeer
 from tests.sfu.test_sdp import OFFER, answered
 from tests.sfu.test_video import Camera
-from tests.sfu.told import ALL
 
 SEED = 20261128
 SOAK = 1_000_000
@@ -57,7 +57,7 @@ def faults(caplog: pytest.LogCaptureFixture) -> list[str]:
     ]
 
 
-async def run(rig: Rig, count: int, caplog: pytest.LogCaptureFixture) -> None:
+async def run(rig: SfuRig, count: int, caplog: pytest.LogCaptureFixture) -> None:
     """Send this many packets to a room with two participants, who must still see and hear each
     other.
     """
@@ -108,9 +108,9 @@ async def run(rig: Rig, count: int, caplog: pytest.LogCaptureFixture) -> None:
             await asyncio.sleep(0)
     assert not faults(caplog)
     assert one.webrtc is not None
-    assert len(one.webrtc.sources) <= SOURCES
-    assert len(one.webrtc.unbound) <= UNBOUND
-    assert len(web.ice.by_address) <= 2 * ADDRESSES_OF_ONE
+    assert len(one.webrtc.sources) <= MAX_SOURCES
+    assert len(one.webrtc.unbound) <= MAX_UNBOUND
+    assert len(web.ice.by_address) <= 2 * MAX_ADDRESSES_PER_AGENT
     if count >= SOAK:
         assert resident() - start < 30 << 20
     # The other participant is not affected: a third one hears them.
@@ -153,7 +153,7 @@ def reports(browser: TestPeer) -> list[bytes]:
     slots = [ssrc for ssrcs in browser.slot_ssrcs.values() for ssrc in ssrcs]
     return [
         rtcp.sender_report(browser.ssrc, 1.0, 2, 3, 4),
-        rtcp.receiver_report(1, [rtcp.Received(ssrc, 1, 2, 3, 4, 5, 6) for ssrc in slots]),
+        rtcp.receiver_report(1, [rtcp.ReportBlock(ssrc, 1, 2, 3, 4, 5, 6) for ssrc in slots]),
         *(rtcp.nack(1, ssrc, [1, 2, 60_000]) for ssrc in slots),
         *(rtcp.pli(1, ssrc) for ssrc in slots),
         rtcp.transport_feedback(1, 2, bytes(12)),
@@ -172,12 +172,12 @@ def seeds(browser: TestPeer, camera: Camera) -> list[bytes]:
     return [*sent, hello, b"\x16\xfe\xfd" + bytes(11), b"\x00\x01\x00\x46" + bytes(70)]
 
 
-async def test_mutated_packets_cause_no_errors(rig: Rig, caplog: pytest.LogCaptureFixture):
+async def test_mutated_packets_cause_no_errors(rig: SfuRig, caplog: pytest.LogCaptureFixture):
     await run(rig, 20_000, caplog)
 
 
 @pytest.mark.soak
-async def test_a_million_mutated_packets(rig: Rig, caplog: pytest.LogCaptureFixture):
+async def test_a_million_mutated_packets(rig: SfuRig, caplog: pytest.LogCaptureFixture):
     await run(rig, SOAK, caplog)
 
 
@@ -218,7 +218,7 @@ def test_a_million_mutated_offers():
     offers(SOAK)
 
 
-async def test_the_number_of_ssrcs_per_connection_is_limited(rig: Rig):
+async def test_the_number_of_ssrcs_per_connection_is_limited(rig: SfuRig):
     """libsrtp stores data for each SSRC from which it decrypted a packet."""
     peer, browser = await rig.join(1, 11, camera=("q", "h", "f"))
     side = peer.webrtc
@@ -228,7 +228,7 @@ async def test_the_number_of_ssrcs_per_connection_is_limited(rig: Rig):
     # Send the reports last: once they are counted, all earlier packets have arrived.
     for ssrc in range(1000, 1200):
         browser.send_rtcp(rtcp.receiver_report(ssrc, []))
-    await until(lambda: len(side.unbound) == UNBOUND and len(side.reporters) == REPORTERS)
+    await until(lambda: len(side.unbound) == MAX_UNBOUND and len(side.reporters) == MAX_REPORTERS)
     assert not side.sources
     # A new offer gives unassigned SSRCs another chance.
     await peer.offer(browser.offer())
@@ -237,9 +237,9 @@ async def test_the_number_of_ssrcs_per_connection_is_limited(rig: Rig):
     await camera.until(lambda: len(side.sources) == 3)
 
 
-async def test_unfinished_handshakes_leave_no_memory_behind(rig: Rig):
+async def test_unfinished_handshakes_leave_no_memory_behind(rig: SfuRig):
     for number in range(300):
-        peer = rig.sfu.join(2, number, ALL)
+        peer = rig.sfu.join(2, number, ALL_PERMISSIONS)
         browser = rig.browser(keep=False)
         browser.answered(await peer.offer(browser.offer()))
         browser.close()

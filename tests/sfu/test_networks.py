@@ -5,9 +5,9 @@ import asyncio
 import pytest
 
 from hearth.sfu import rtcp
-from tests.sfu.call import Call, virtual
-from tests.sfu.film import RATES
-from tests.sfu.peer import TestPeer
+from tests.sfu.support.call import Call, virtual
+from tests.sfu.support.peer import TestPeer
+from tests.sfu.support.video import RATES
 
 pytestmark = pytest.mark.slow
 
@@ -100,12 +100,12 @@ async def test_speakers_get_reports_of_packet_loss_at_listeners(call: Call):
 
     await talk(2)
     (ssrc,) = listener.received
-    told = [fact for fact in speaker.facts if isinstance(fact, rtcp.Report)]
+    told = [fact for fact in speaker.facts if isinstance(fact, rtcp.ReceiverReport)]
     assert told
     assert {fact.fraction for fact in told} == {0.0}
     relay.down.loss = 0.2
     listener.send_rtcp(
-        rtcp.receiver_report(1, [rtcp.Received(ssrc, int(0.2 * 256), 40, 9000, 0, 0, 0)])
+        rtcp.receiver_report(1, [rtcp.ReportBlock(ssrc, int(0.2 * 256), 40, 9000, 0, 0, 0)])
     )
     speaker.facts.clear()
     before = listener.received[ssrc].packets
@@ -114,10 +114,10 @@ async def test_speakers_get_reports_of_packet_loss_at_listeners(call: Call):
     stream = listener.received[ssrc]
     numbers = stream.sequences[before:]
     assert len(numbers) < (numbers[-1] - numbers[0]) % 65536
-    told = [fact for fact in speaker.facts if isinstance(fact, rtcp.Report)]
+    told = [fact for fact in speaker.facts if isinstance(fact, rtcp.ReceiverReport)]
     assert abs(max(fact.fraction for fact in told) - 0.2) < 0.01
     await talk(14)
-    told = [fact for fact in speaker.facts if isinstance(fact, rtcp.Report)]
+    told = [fact for fact in speaker.facts if isinstance(fact, rtcp.ReceiverReport)]
     assert told[-1].fraction == 0.0
 
 
@@ -141,7 +141,7 @@ async def test_the_configured_bitrate_is_never_exceeded(call: Call):
     viewers = [await call.watches(12 + each) for each in range(3)]
     for peer, watch, _ in viewers:
         await call.until(lambda watch=watch: watch.layer == "h", 8)
-        assert peer.bandwidth.more == 0.0
+        assert peer.bandwidth.next_bitrate == 0.0
     await asyncio.sleep(SETTLED_S)
     assert {watch.layer for _, watch, _ in viewers} == {"h"}
     # The upload limit holds for all viewers together and is shared among them.
@@ -167,7 +167,7 @@ async def test_a_hundred_participants_hear_the_loudest_and_see_chosen_cameras(ca
         if number % 3 == 0:
             relay.down.loss, relay.down.jitter_s = 0.05, 0.03
         if number % 2 == 0:
-            peer.want(0, {}, {})
+            peer.set_subscriptions(0, {}, {})
         listeners.append(browser)
     room = call.sfu.rooms[1]
     assert len(room.peers) == 100
@@ -185,13 +185,13 @@ async def test_a_hundred_participants_hear_the_loudest_and_see_chosen_cameras(ca
     async def heard(loud: range) -> None:
         await talk(0.6, loud)
         assert audible() == {11 + each for each in loud}
-        for each in listeners:
-            for stream in each.received.values():
+        for listener in listeners:
+            for stream in listener.received.values():
                 stream.packets = 0
         await talk(0.2, loud)
-        for each in listeners:
-            sound = {ssrc for mid in each.mids["audio"] for ssrc in each.slot_ssrcs[mid]}
-            counts = [s.packets for ssrc, s in each.received.items() if ssrc in sound]
+        for listener in listeners:
+            sound = {ssrc for mid in listener.mids["audio"] for ssrc in listener.slot_ssrcs[mid]}
+            counts = [s.packets for ssrc, s in listener.received.items() if ssrc in sound]
             assert len([count for count in counts if count >= 5]) == len(loud)
             assert sum(counts) <= len(loud) * 12
 

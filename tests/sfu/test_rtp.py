@@ -9,7 +9,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from hearth.sfu import rtcp, rtp
-from hearth.sfu.twcc import Arrivals
+from hearth.sfu.twcc import TwccRecorder
 
 numbers_16 = st.integers(0, 0xFFFF)
 numbers_32 = st.integers(0, 0xFFFFFFFF)
@@ -45,7 +45,7 @@ def test_rtp_packets_are_parsed_like_aiortc_does(
     assert (packet.timestamp, packet.ssrc) == (timestamp, ssrc)
     assert data[packet.start : packet.end] == payload
     for id, said in dict(reversed(extensions)).items():
-        assert rtp.extension(data, packet, id) == said
+        assert rtp.read_extension(data, packet, id) == said
     parsed = theirs.RtpPacket.parse(data)
     assert parsed.payload == payload
 
@@ -56,25 +56,25 @@ def test_random_bytes_cause_no_errors(data: bytes):
     if packet is not None:
         assert 12 <= packet.start <= packet.end <= len(data)
         for id in range(1, 16):
-            rtp.extension(data, packet, id)
-    rtcp.read(data)
+            rtp.read_extension(data, packet, id)
+    rtcp.parse(data)
 
 
 @pytest.mark.parametrize("mid", ["0", "12", "audio-1"])
 @pytest.mark.parametrize("tail", [rtp.AUDIO_TAIL, rtp.VIDEO_TAIL])
 def test_packets_built_from_a_template_are_valid(mid: str, tail: int):
     last = bytes([2 << 4 | tail - 2]) + bytes(tail - 1)
-    data = rtp.head(True, 96, 7, 9) + rtp.template(5, 4, mid, tail) + last + b"payload"
+    data = rtp.pack_header(True, 96, 7, 9) + rtp.build_template(5, 4, mid, tail) + last + b"payload"
     packet = rtp.parse(data, len(data))
     assert packet is not None
     assert packet[:5] == (True, 96, 7, 9, 5)
-    assert rtp.extension(data, packet, 4) == mid.encode()
-    assert rtp.extension(data, packet, 2) == bytes(tail - 1)
+    assert rtp.read_extension(data, packet, 4) == mid.encode()
+    assert rtp.read_extension(data, packet, 2) == bytes(tail - 1)
     assert data[packet.start : packet.end] == b"payload"
 
 
 def test_packets_without_extensions_are_valid():
-    data = rtp.head(False, 111, 1, 2) + rtp.template(5, None, "0", 0) + b"payload"
+    data = rtp.pack_header(False, 111, 1, 2) + rtp.build_template(5, None, "0", 0) + b"payload"
     packet = rtp.parse(data, len(data))
     assert packet is not None
     assert data[packet.start : packet.end] == b"payload"
@@ -83,7 +83,7 @@ def test_packets_without_extensions_are_valid():
 @given(st.lists(numbers_16, min_size=1, max_size=40, unique=True))
 def test_nack_messages_round_trip(sequences: list[int]):
     asked = sorted(sequences)
-    (fact,) = rtcp.read(rtcp.nack(1, 2, asked))
+    (fact,) = rtcp.parse(rtcp.nack(1, 2, asked))
     assert isinstance(fact, rtcp.Nack)
     assert fact.ssrc == 2
     assert set(fact.sequences) == set(asked)
@@ -94,18 +94,20 @@ def test_nack_messages_round_trip(sequences: list[int]):
 
 def test_one_datagram_can_request_a_limited_number_of_packets():
     asked = rtcp.nack(1, 2, list(range(0, 2000, 20)))
-    facts = rtcp.read(asked * 3 + rtcp.pli(1, 9))
-    assert sum(len(fact.sequences) for fact in facts if isinstance(fact, rtcp.Nack)) == rtcp.NACKED
-    assert facts[-1] == rtcp.KeyframeWanted(9)
+    facts = rtcp.parse(asked * 3 + rtcp.pli(1, 9))
+    assert (
+        sum(len(fact.sequences) for fact in facts if isinstance(fact, rtcp.Nack)) == rtcp.MAX_NACKED
+    )
+    assert facts[-1] == rtcp.KeyframeRequest(9)
 
 
 def test_rtcp_reports_round_trip():
     sent = rtcp.sender_report(7, 1_700_000_000.5, 960, 3, 300)
-    received = rtcp.receiver_report(1, [rtcp.Received(7, 64, -2, 65_540, 5, 6, 7)])
-    facts = rtcp.read(sent + received + rtcp.pli(1, 9))
-    assert facts[0] == rtcp.Sent(7, rtcp.ntp(1_700_000_000.5), 960)
-    assert facts[1] == rtcp.Report(7, 0.25, 65_540, 5, 6, 7)
-    assert facts[2] == rtcp.KeyframeWanted(9)
+    received = rtcp.receiver_report(1, [rtcp.ReportBlock(7, 64, -2, 65_540, 5, 6, 7)])
+    facts = rtcp.parse(sent + received + rtcp.pli(1, 9))
+    assert facts[0] == rtcp.SenderReport(7, rtcp.ntp(1_700_000_000.5), 960)
+    assert facts[1] == rtcp.ReceiverReport(7, 0.25, 65_540, 5, 6, 7)
+    assert facts[2] == rtcp.KeyframeRequest(9)
     report: Any
     report, block, _ = theirs.RtcpPacket.parse(sent + received + rtcp.pli(1, 9))
     assert report.sender_info.packet_count == 3
@@ -116,7 +118,7 @@ def test_rtcp_reports_round_trip():
 
 def test_remb_messages_are_parsed():
     data = bytes(theirs.RtcpPsfbPacket(15, 1, 0, theirs.pack_remb_fci(3_000_000, [5])))
-    (fact,) = rtcp.read(data)
+    (fact,) = rtcp.parse(data)
     assert isinstance(fact, rtcp.Remb)
     assert fact.bitrate == pytest.approx(3_000_000, rel=0.001)
 
@@ -149,7 +151,7 @@ def deltas(body: bytes) -> dict[int, float]:
     st.lists(st.tuples(st.integers(1, 4), st.floats(0, 0.09)), min_size=1, max_size=60),
 )
 def test_arrival_reports_contain_the_real_times(base: int, steps: list[tuple[int, float]]):
-    arrivals, now, sequence = Arrivals(), 1000.0, base
+    arrivals, now, sequence = TwccRecorder(), 1000.0, base
     came: dict[int, float] = {}
     for step, wait in steps:
         arrivals.add(sequence & 0xFFFF, now)

@@ -65,9 +65,12 @@ OFFER = "\r\n".join(
 
 def answered(offer: str = OFFER, *stereo: str) -> list[list[str]]:
     """Return the lines of the answer: first the session, then each section."""
-    candidates = [sdp.Candidate("udp", "192.0.2.1", 8080), sdp.Candidate("tcp", "192.0.2.1", 8080)]
-    slots = {"2": sdp.Ssrcs(5, 6)}
-    made = sdp.answer(sdp.parse(offer), "uf", "pw", "CC:DD", candidates, slots, 1, stereo)
+    candidates = [
+        sdp.IceCandidate("udp", "192.0.2.1", 8080),
+        sdp.IceCandidate("tcp", "192.0.2.1", 8080),
+    ]
+    slots = {"2": sdp.SsrcPair(5, 6)}
+    made = sdp.build_answer(sdp.parse(offer), "uf", "pw", "CC:DD", candidates, slots, 1, stereo)
     parts: list[list[str]] = [[]]
     for line in made.split("\r\n"):
         if line.startswith("m="):
@@ -138,7 +141,7 @@ def test_stereo_is_requested_only_for_chosen_sections(stereo: tuple[str, ...]):
         ("a=mid:3", "a=mid:3\r\n" + "m=audio 9 A 1\r\n" * 65),
     ],
 )
-def test_invalid_offers_are_refused_with_a_reason(before: str, behind: str):
+def test_invalid_offers_are_rejected_with_a_reason(before: str, behind: str):
     assert before in OFFER
     with pytest.raises(ValueError, match=r"^[A-Z][^\r\n]*\.$"):
         sdp.parse(OFFER.replace(before, behind))
@@ -151,7 +154,7 @@ def test_the_answer_contains_no_unchecked_text():
 
 
 @given(st.lists(st.tuples(st.integers(0, len(OFFER) - 1), st.characters(max_codepoint=300))))
-def test_a_mutated_offer_is_answered_or_refused(changes: list[tuple[int, str]]):
+def test_a_mutated_offer_is_answered_or_rejected(changes: list[tuple[int, str]]):
     text = list(OFFER)
     for at, character in changes:
         text[at] = character

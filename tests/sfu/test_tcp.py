@@ -12,13 +12,13 @@ import aiohttp
 import pytest
 from aiohttp import web
 
-from hearth.net.listen import Listener
-from hearth.net.rest.sockets import Counts, HttpServer
-from hearth.net.tls import Certificate
+from hearth.net.listeners import Listener
+from hearth.net.rest.http_server import ConnectionLimiter, HttpServer
+from hearth.net.tls.certificate import ServerCertificate
 from hearth.sfu.sfu import Sfu
-from tests.command import hearth
-from tests.sfu.conftest import Rig, until
-from tests.sfu.told import ALL, Told
+from tests.sfu.conftest import SfuRig, until
+from tests.sfu.support.listener import ALL_PERMISSIONS, RecordingListener
+from tests.support.cli import hearth
 
 
 async def hello(request: web.BaseRequest) -> web.Response:
@@ -27,12 +27,12 @@ async def hello(request: web.BaseRequest) -> web.Response:
 
 @asynccontextmanager
 async def listening(
-    media: Callable[[Callable[[], None]], object | None], tls: Certificate | None
+    media: Callable[[Callable[[], None]], object | None], tls: ServerCertificate | None
 ) -> AsyncGenerator[tuple[int, HttpServer]]:
     """Listen on a port that accepts HTTP and `Media.stream`."""
     http = HttpServer(
         hello,
-        counts=Counts(100, lambda address: False),
+        limiter=ConnectionLimiter(100, lambda address: False),
         head_timeout_s=10.0,
         body_rate_bytes=1,
     )
@@ -45,12 +45,12 @@ async def listening(
         yield sock.getsockname()[1], http
     finally:
         listener.close()
-        await listener.settle(1.0)
+        await listener.finish_handshakes(1.0)
         await http.shutdown(1.0)
 
 
 @pytest.fixture(params=["plain", "tls"])
-def tls(request: pytest.FixtureRequest, tmp_path: Path) -> Certificate | None:
+def tls(request: pytest.FixtureRequest, tmp_path: Path) -> ServerCertificate | None:
     """Return None, or a certificate."""
     if request.param == "plain":
         return None
@@ -58,12 +58,15 @@ def tls(request: pytest.FixtureRequest, tmp_path: Path) -> Certificate | None:
         pytest.skip("the openssl command is missing")
     done = hearth("admin", "--data", tmp_path, "cert", "--json", "--name", "localhost")
     made = json.loads(done.stdout)
-    return Certificate(Path(made["certificate"]), Path(made["key"]))
+    return ServerCertificate(Path(made["certificate"]), Path(made["key"]))
 
 
-async def test_media_and_http_share_a_port(rig: Rig, tls: Certificate | None):
-    async with listening(rig.sfu.stream, tls) as (port, http), aiohttp.ClientSession() as session:
-        peer, browser = rig.sfu.join(1, 11, ALL), rig.browser()
+async def test_media_and_http_share_a_port(rig: SfuRig, tls: ServerCertificate | None):
+    async with (
+        listening(rig.sfu.accept_tcp, tls) as (port, http),
+        aiohttp.ClientSession() as session,
+    ):
+        peer, browser = rig.sfu.join(1, 11, ALL_PERMISSIONS), rig.browser()
         rig.sfu.tcp_port = port
         answer = await peer.offer(browser.offer())
         assert f"tcp {(126 << 24) + ((65535 - 1 - 32768) << 8) + 255} 127.0.0.1 {port}" in answer
@@ -85,13 +88,13 @@ async def test_media_and_http_share_a_port(rig: Rig, tls: Certificate | None):
         scheme = "http" if tls is None else "https"
         async with session.get(f"{scheme}://127.0.0.1:{port}/", ssl=False) as reply:
             assert await reply.text() == "hello"
-        assert http.counts.of == {"127.0.0.1": 2}
+        assert http.limiter.by_key == {"127.0.0.1": 2}
         web_side = rig.sfu.webrtc
         assert web_side is not None
         assert len(web_side.streams) == 1
         assert browser.stream is not None
         browser.stream.abort()
-        await until(lambda: not web_side.streams and http.counts.of == {"127.0.0.1": 1})
+        await until(lambda: not web_side.streams and http.limiter.by_key == {"127.0.0.1": 1})
         assert peer.webrtc is not None
         assert peer.webrtc.address is None
         # The browser can come back over UDP.
@@ -100,9 +103,9 @@ async def test_media_and_http_share_a_port(rig: Rig, tls: Certificate | None):
         await until(lambda: peer.webrtc and peer.webrtc.ready)
 
 
-async def test_invalid_frames_end_their_connection(rig: Rig):
+async def test_invalid_frames_end_their_connection(rig: SfuRig):
     _, of_one = await rig.join(1, 11)
-    async with listening(rig.sfu.stream, None) as (port, _):
+    async with listening(rig.sfu.accept_tcp, None) as (port, _):
         for data in (b"\x07\xff" + bytes(2047), b"\x00\x00\x00\x02ab", b"\x00\x14" + bytes(20)):
             reader, writer = await asyncio.open_connection("127.0.0.1", port)
             writer.write(data)
@@ -118,8 +121,8 @@ async def test_invalid_frames_end_their_connection(rig: Rig):
 
 
 async def test_media_frames_are_bad_requests_while_voice_is_unused():
-    sfu = Sfu(Told())
-    async with listening(sfu.stream, None) as (port, _):
+    sfu = Sfu(RecordingListener())
+    async with listening(sfu.accept_tcp, None) as (port, _):
         reader, writer = await asyncio.open_connection("127.0.0.1", port)
         writer.write(b"\x00\x14 / HTTP/1.1\r\n\r\n")
         assert (await reader.read()).startswith(b"HTTP/1.")

@@ -4,14 +4,14 @@ import asyncio
 import struct
 from itertools import pairwise
 
-from hearth.core.ports.voice import May
+from hearth.core.voice.ports import MediaPermissions
 from hearth.sfu import rtcp
-from hearth.sfu.codecs import vp8
+from hearth.sfu.codecs import parse_vp8
 from hearth.sfu.room import Peer
-from hearth.sfu.video import RING_S, VideoTrack
-from tests.sfu.conftest import Rig, until
-from tests.sfu.peer import RTX, VP8, Stream, TestPeer
-from tests.sfu.told import ALL
+from hearth.sfu.video import HISTORY_TTL_S, VideoTrack
+from tests.sfu.conftest import SfuRig, until
+from tests.sfu.support.listener import ALL_PERMISSIONS
+from tests.sfu.support.peer import RTX, VP8, Stream, TestPeer
 
 LAYERS = {"q": (320, 180), "h": (640, 360), "f": (1280, 720)}
 
@@ -23,14 +23,14 @@ class Camera:
         self.browser = browser
         self.rids = rids
         self.count = 0
-        self.pictures = {rid: 1000 * (number + 1) for number, rid in enumerate(rids)}
+        self.images = {rid: 1000 * (number + 1) for number, rid in enumerate(rids)}
         self.starts = {rid: 77_000 * (number + 1) for number, rid in enumerate(rids)}
         self.sent: dict[str, list[tuple[int, bytes, int]]] = {rid: [] for rid in rids}
         self.key: dict[str, bool] = dict.fromkeys(rids, True)
 
     def payloads(self, rid: str) -> list[bytes]:
         """Return the next frame of a layer."""
-        picture = self.pictures[rid] = self.pictures[rid] + 1
+        picture = self.images[rid] = self.images[rid] + 1
         number = struct.pack(">HB", 0x8000 | picture & 0x7FFF, picture & 0xFF)
         width, height = LAYERS.get(rid, LAYERS["f"])
         key = self.key[rid]
@@ -43,7 +43,7 @@ class Camera:
 
     def frame(self, lose: str | None = None) -> None:
         """Send a frame in every layer. The second packet of layer `lose` is lost."""
-        asked = {fact.ssrc for fact in self.browser.facts if isinstance(fact, rtcp.KeyframeWanted)}
+        asked = {fact.ssrc for fact in self.browser.facts if isinstance(fact, rtcp.KeyframeRequest)}
         self.count += 1
         for rid in self.rids:
             if self.browser.layer_ssrcs[rid] in asked:
@@ -51,7 +51,7 @@ class Camera:
                 self.browser.facts = [
                     fact
                     for fact in self.browser.facts
-                    if fact != rtcp.KeyframeWanted(self.browser.layer_ssrcs[rid])
+                    if fact != rtcp.KeyframeRequest(self.browser.layer_ssrcs[rid])
                 ]
             timestamp = self.starts[rid] + self.count * 3000
             for number, payload in enumerate(self.payloads(rid)):
@@ -74,12 +74,12 @@ class Camera:
 
 def mark(payload: bytes) -> bytes:
     """Return the part of a payload after the VP8 header."""
-    peek = vp8(payload)
+    peek = parse_vp8(payload)
     return payload[15 if peek.keyframe else 8 if peek.begins else 5 :]
 
 
 async def pair(
-    rig: Rig, camera: tuple[str, ...] = ("q", "h", "f"), may: May = ALL
+    rig: SfuRig, camera: tuple[str, ...] = ("q", "h", "f"), may: MediaPermissions = ALL_PERMISSIONS
 ) -> tuple[Peer, Camera, Peer, TestPeer]:
     """Add a participant with a camera and a viewer."""
     one, of_one = await rig.join(1, 11, may, camera=camera, microphone=False, audio_slots=0)
@@ -111,7 +111,7 @@ def check_numbers(stream: Stream) -> None:
     """
     assert {(b - a) % 65536 for a, b in pairwise(stream.sequences)} == {1}
     assert all((b - a) % (1 << 32) < 90_000 * 5 for a, b in pairwise(stream.timestamps))
-    peeks = [vp8(payload) for payload in stream.payloads]
+    peeks = [parse_vp8(payload) for payload in stream.payloads]
     assert {(b.picture - a.picture) % 32768 for a, b in pairwise(peeks)} <= {0, 1}
     assert {(b.level - a.level) % 256 for a, b in pairwise(peeks)} <= {0, 1}
     begun = [peek for peek in peeks if peek.begins]
@@ -122,13 +122,13 @@ def check_numbers(stream: Stream) -> None:
         assert mark(payload)[:1] == before or peek.keyframe
 
 
-async def test_the_layer_follows_the_size_on_the_screen(rig: Rig):
+async def test_the_layer_follows_the_size_on_the_screen(rig: SfuRig):
     one, camera, two, of_two = await pair(rig)
     await camera.until(lambda: last_layer(of_two) == b"f")
-    stream = next(each for each in one.streams if each.kind == "video")
+    stream = next(stream for stream in one.streams if stream.kind == "video")
     assert stream.layers == ("q", "h", "f")
     for pixels, layer in ((320 * 180, b"q"), (640 * 360, b"h"), (1280 * 720, b"f")):
-        two.want(100, {}, {stream.ssrc: pixels})
+        two.set_subscriptions(100, {}, {stream.ssrc: pixels})
         await camera.until(lambda layer=layer: last_layer(of_two) == layer)
     for _ in range(3):
         camera.frame()
@@ -138,7 +138,7 @@ async def test_the_layer_follows_the_size_on_the_screen(rig: Rig):
     assert of_two.bad == 0
 
 
-async def test_sequence_numbers_for_new_viewers_start_low(rig: Rig):
+async def test_sequence_numbers_for_new_viewers_start_low(rig: SfuRig):
     """With a high first number, losing the first packets would break SRTP's rollover counter."""
     _, camera, _, of_two = await pair(rig, ("q",))
     camera.browser.numbers[camera.browser.layer_ssrcs["q"]] = 65_500
@@ -147,18 +147,18 @@ async def test_sequence_numbers_for_new_viewers_start_low(rig: Rig):
     check_numbers(shown(of_two))
 
 
-async def test_without_simulcast_there_is_one_layer(rig: Rig):
+async def test_without_simulcast_there_is_one_layer(rig: SfuRig):
     _, camera, _, of_two = await pair(rig, ("",))
     await camera.until(lambda: len(shown(of_two).payloads) > 10)
     check_numbers(shown(of_two))
 
 
-async def test_a_lost_packet_is_sent_again_up_to_six_times(rig: Rig):
+async def test_a_lost_packet_is_sent_again_up_to_six_times(rig: SfuRig):
     one, camera, two, of_two = await pair(rig)
     await camera.until(lambda: last_layer(of_two) == b"f")
     # A change of layer shifts the sequence numbers. Older packets can still be requested.
-    stream = next(each for each in one.streams if each.kind == "video")
-    two.want(100, {}, {stream.ssrc: 320 * 180})
+    stream = next(stream for stream in one.streams if stream.kind == "video")
+    two.set_subscriptions(100, {}, {stream.ssrc: 320 * 180})
     await camera.until(lambda: last_layer(of_two) == b"q")
     media, repair = slot(of_two)
     seen = shown(of_two)
@@ -180,7 +180,7 @@ async def test_a_lost_packet_is_sent_again_up_to_six_times(rig: Rig):
     assert of_two.bad == 0
 
 
-async def test_packets_lost_by_the_camera_are_requested_and_put_in_order(rig: Rig):
+async def test_packets_lost_by_the_camera_are_requested_and_put_in_order(rig: SfuRig):
     _, camera, _, of_two = await pair(rig)
     await camera.until(lambda: last_layer(of_two) == b"f")
     camera.frame(lose="f")
@@ -200,16 +200,18 @@ async def test_packets_lost_by_the_camera_are_requested_and_put_in_order(rig: Ri
     browser.repair("f", probe[0], probe[1], probe[2])
     browser.repair("f", sequence, payload, timestamp)
     browser.repair("f", sequence, payload, timestamp)
-    await until(lambda: [mark(each) for each in shown(of_two).payloads].count(mark(payload)) == 1)
+    await until(
+        lambda: [mark(payload) for payload in shown(of_two).payloads].count(mark(payload)) == 1
+    )
     await camera.until(lambda: mark(shown(of_two).payloads[-1]) > mark(probe[1]))
     seen = shown(of_two)
-    marks = [mark(each) for each in seen.payloads]
+    marks = [mark(payload) for payload in seen.payloads]
     assert marks.count(mark(payload)) == marks.count(mark(probe[1])) == 1
     ordered = sorted(seen.sequences, key=lambda each: (each - seen.sequences[0]) % 65536)
     assert {(b - a) % 65536 for a, b in pairwise(ordered)} == {1}
 
 
-async def test_packets_are_kept_for_about_a_second(rig: Rig):
+async def test_packets_are_kept_for_about_a_second(rig: SfuRig):
     one, camera, _, of_two = await pair(rig, ("",))
     await camera.until(lambda: last_layer(of_two))
     track = next(each for each in one.tracks() if isinstance(each, VideoTrack))
@@ -218,16 +220,16 @@ async def test_packets_are_kept_for_about_a_second(rig: Rig):
     await until(lambda: sum(each is not None for each in layer.ring) >= 4)
     at = max(each.at for each in layer.ring if each is not None)
     await camera.until(lambda: all(each is None or each.at > at for each in layer.ring))
-    assert max(each.at for each in layer.ring if each is not None) < at + 20 * RING_S
+    assert max(each.at for each in layer.ring if each is not None) < at + 20 * HISTORY_TTL_S
 
 
-async def test_keyframes_are_requested_at_most_twice_a_second(rig: Rig):
+async def test_keyframes_are_requested_at_most_twice_a_second(rig: SfuRig):
     _, camera, _, of_two = await pair(rig)
     await camera.until(lambda: last_layer(of_two) == b"f")
     media, _ = slot(of_two)
     browser = camera.browser
     ssrc = browser.layer_ssrcs["f"]
-    wanted = rtcp.KeyframeWanted(ssrc)
+    wanted = rtcp.KeyframeRequest(ssrc)
     loop = asyncio.get_running_loop()
     browser.facts.clear()
     start = loop.time()
@@ -239,47 +241,49 @@ async def test_keyframes_are_requested_at_most_twice_a_second(rig: Rig):
     assert browser.facts.count(wanted) <= 2 + passed / 0.5
 
 
-async def test_the_camera_gets_reports_about_its_packets(rig: Rig):
+async def test_the_camera_gets_reports_about_its_packets(rig: SfuRig):
     _, camera, _, of_two = await pair(rig)
     browser = camera.browser
     await camera.until(lambda: browser.feedback and last_layer(of_two))
     ssrcs = set(browser.layer_ssrcs.values())
 
     def reported() -> bool:
-        told = {fact.ssrc for fact in browser.facts if isinstance(fact, rtcp.Report)}
+        told = {fact.ssrc for fact in browser.facts if isinstance(fact, rtcp.ReceiverReport)}
         return told == ssrcs
 
     await camera.until(reported)
-    await camera.until(lambda: any(isinstance(fact, rtcp.Sent) for fact in of_two.facts))
+    await camera.until(lambda: any(isinstance(fact, rtcp.SenderReport) for fact in of_two.facts))
 
 
-async def test_video_without_permission_is_not_forwarded(rig: Rig):
-    one, camera, _, of_two = await pair(rig, may=ALL._replace(video_in=False))
+async def test_video_without_permission_is_not_forwarded(rig: SfuRig):
+    one, camera, _, of_two = await pair(rig, may=ALL_PERMISSIONS._replace(video_in=False))
     for _ in range(20):
         camera.frame()
     assert one.webrtc is not None
     await camera.until(lambda: len(one.webrtc.sources) == 3 if one.webrtc else False)
     assert not shown(of_two).payloads
-    one.allow(ALL)
+    one.set_permissions(ALL_PERMISSIONS)
     await camera.until(lambda: last_layer(of_two))
-    one.allow(ALL._replace(video_in=False))
+    one.set_permissions(ALL_PERMISSIONS._replace(video_in=False))
     await until(lambda: rig.told.maps[-1][2] is None)
     count = len(shown(of_two).payloads)
-    one.allow(ALL)
+    one.set_permissions(ALL_PERMISSIONS)
     await camera.until(lambda: len(shown(of_two).payloads) > count + 4)
     check_numbers(shown(of_two))
 
 
-async def test_a_shared_screen_is_sent_only_on_request(rig: Rig):
+async def test_a_shared_screen_is_sent_only_on_request(rig: SfuRig):
     one, camera, two, of_two = await pair(rig)
-    one.label({camera.browser.sent_mids["video"]: "screen"})
+    one.label_streams({camera.browser.sent_mids["video"]: "screen"})
     for _ in range(10):
         camera.frame()
-    await camera.until(lambda: next(each.active for each in one.streams if each.kind == "screen"))
-    stream = next(each for each in one.streams if each.kind == "screen")
+    await camera.until(
+        lambda: next(stream.active for stream in one.streams if stream.kind == "screen")
+    )
+    stream = next(stream for stream in one.streams if stream.kind == "screen")
     await until(lambda: (11, {stream.ssrc: 0}) in rig.told.demands)
     assert not shown(of_two).payloads
-    two.want(100, {stream.ssrc: 100}, {})
+    two.set_subscriptions(100, {stream.ssrc: 100}, {})
     await camera.until(lambda: last_layer(of_two))
     assert (12, of_two.mids["video"][0], 11, stream.ssrc, "screen") in rig.told.maps
     assert (11, {stream.ssrc: 100}) in rig.told.demands

@@ -8,9 +8,9 @@ from collections.abc import Iterable
 import pytest
 
 from hearth.core.cluster.gossip import Gossip
-from hearth.core.cluster.nodes import Address, Node, Packet, State
+from hearth.core.cluster.nodes import GossipPacket, Node, NodeAddress, NodeState
 from tests.sim.network import Clock, Network
-from tests.sizes import seeds
+from tests.support.sizes import seeds
 
 SETTLE_S = 10.0
 """Time after a change until every node must know it."""
@@ -21,20 +21,20 @@ class Machine:
 
     def __init__(self, cluster: "Cluster", number: int, name: str = "") -> None:
         self.network, self._machines = cluster.network, cluster.machines
-        self.address = Address("10.0.0.1", number)
+        self.address = NodeAddress("10.0.0.1", number)
         self.name = name or f"node{number}"
         self.clock = Clock(self.network)
         self.gossip: Gossip | None = None
         self.paused = False
-        self._unread: list[tuple[Address, Packet]] = []
+        self._unread: list[tuple[NodeAddress, GossipPacket]] = []
         self._machines[self.address] = self
 
-    def start(self, *, id: int | None = None, claims: Address | None = None, version: int = 1):
+    def start(self, *, id: int | None = None, claims: NodeAddress | None = None, version: int = 1):
         """Start a node, and end the one that ran before."""
         made = int(self.network.now * 1000) << 20 | self.network.dice.getrandbits(20)
         address = claims or self.address
         me = Node(made if id is None else id, self.name, address, version, version + 1)
-        first = [Address("10.0.0.1", number) for number in range(3)]
+        first = [NodeAddress("10.0.0.1", number) for number in range(3)]
         self.gossip = Gossip(me, first, self.clock.now(), self.network.dice)
         self._wake(self.gossip)
         return self.gossip
@@ -58,7 +58,7 @@ class Machine:
         for source, packet in unread:
             self.receive(source, packet)
 
-    def receive(self, source: Address, packet: Packet) -> None:
+    def receive(self, source: NodeAddress, packet: GossipPacket) -> None:
         """Give a packet to the node, if one runs."""
         if self.paused:
             self._unread.append((source, packet))
@@ -68,7 +68,7 @@ class Machine:
     def _wake(self, gossip: Gossip) -> None:
         if gossip is not self.gossip or self.paused:
             return
-        if gossip.obstacle is not None:
+        if gossip.conflicting_node is not None:
             self.gossip = None
             return
         now = self.clock.now()
@@ -77,7 +77,7 @@ class Machine:
         due = self.clock.real(gossip.wake_at)
         self.network.at(max(due, self.network.now + 0.001), self._wake, gossip)
 
-    def _send(self, packets: Iterable[tuple[Address, Packet]]) -> None:
+    def _send(self, packets: Iterable[tuple[NodeAddress, GossipPacket]]) -> None:
         for target, packet in packets:
             if machine := self._machines.get(target):
                 self.network.send(self.address, target, machine.receive, self.address, packet)
@@ -88,18 +88,18 @@ class Cluster:
 
     def __init__(self, seed: int, count: int, loss: float = 0.1) -> None:
         self.network = Network(seed, loss)
-        self.machines: dict[Address, Machine] = {}
+        self.machines: dict[NodeAddress, Machine] = {}
         self.all = [Machine(self, number) for number in range(count)]
         for each in self.all:
             each.start()
 
     def unsettled(self) -> list[str]:
         """Return the nodes that do not know exactly those which run."""
-        running = {each.gossip.me for each in self.machines.values() if each.gossip}
+        running = {machine.gossip.me for machine in self.machines.values() if machine.gossip}
         return [
-            f"{each.name} lacks {len(running - known)} and has {len(known - running)} too many"
-            for each in self.machines.values()
-            if each.gossip and (known := {*each.gossip.running}) != running
+            f"{machine.name} lacks {len(running - known)} and has {len(known - running)} too many"
+            for machine in self.machines.values()
+            if machine.gossip and (known := {*machine.gossip.running}) != running
         ]
 
     def settle(self, within_s: float = SETTLE_S) -> None:
@@ -174,7 +174,7 @@ def test_a_name_belongs_to_one_node(seed: int) -> None:
     other = Machine(cluster, 100, name="node3")
     refused = other.start()
     cluster.run(14)
-    assert refused.obstacle == cluster.all[3].gossip.me
+    assert refused.conflicting_node == cluster.all[3].gossip.me
     assert cluster.unsettled() == []
     # The name is free soon after its node has crashed.
     cluster.all[3].stop()
@@ -197,7 +197,7 @@ def test_the_younger_of_two_nodes_with_one_name_gives_way(seed: int) -> None:
     assert younger.joined
     cluster.network.sides.clear()
     cluster.run(SETTLE_S)
-    assert younger.obstacle == cluster.all[3].gossip.me
+    assert younger.conflicting_node == cluster.all[3].gossip.me
     cluster.settle()
 
 
@@ -210,14 +210,14 @@ def test_a_node_of_another_version_cannot_join() -> None:
     refused = newest.start(version=3)
     cluster.settle()
     assert newer.gossip.version == 2
-    assert refused.obstacle in [each.gossip.me for each in cluster.all]
+    assert refused.conflicting_node in [each.gossip.me for each in cluster.all]
     # After all others have been replaced, the newest version can join.
     for each in cluster.all:
         each.start(version=2)
         cluster.settle()
     newest.start(version=3)
     cluster.settle()
-    assert {each.gossip.version for each in cluster.machines.values()} == {3}
+    assert {machine.gossip.version for machine in cluster.machines.values()} == {3}
 
 
 def test_a_node_returns_although_its_clock_was_set_back() -> None:
@@ -235,21 +235,21 @@ def test_a_node_cannot_take_the_address_of_another() -> None:
     before = cluster.all[1].gossip
     wrong = Machine(cluster, 100).start(claims=cluster.all[1].address)
     cluster.run(15)
-    assert wrong.obstacle == before.me
+    assert wrong.conflicting_node == before.me
     assert cluster.unsettled() == []
 
 
 def test_a_node_that_was_paused_judges_nobody() -> None:
     cluster = Cluster(4, 5, loss=0)
     cluster.settle()
-    heard: list[State] = []
-    cluster.all[1].gossip._heard = lambda report: heard.append(report.state)
+    heard: list[NodeState] = []
+    cluster.all[1].gossip._on_report = lambda report: heard.append(report.state)
     cluster.all[1].paused = True
     cluster.run(30)
     assert len(cluster.all[0].gossip.running) == 4
     cluster.all[1].resume()
     cluster.settle()
-    assert {*heard} <= {State.ALIVE}
+    assert {*heard} <= {NodeState.ALIVE}
 
 
 @pytest.mark.parametrize("seed", seeds(2, 200))
@@ -257,18 +257,18 @@ def test_nodes_know_whether_another_one_could_serve(seed: int) -> None:
     cluster = Cluster(seed, 20)
     cluster.settle()
     views = [each.gossip for each in cluster.all]
-    assert not any(view.has_spare for view in views)
-    views[7].tell(True)
+    assert not any(view.has_standby for view in views)
+    views[7].set_eligible(True)
     cluster.run(SETTLE_S)
-    assert [view.has_spare for view in views] == [number != 7 for number in range(20)]
-    views[7].tell(False)
+    assert [view.has_standby for view in views] == [number != 7 for number in range(20)]
+    views[7].set_eligible(False)
     cluster.run(SETTLE_S)
-    assert not any(view.has_spare for view in views)
-    views[7].tell(True)
+    assert not any(view.has_standby for view in views)
+    views[7].set_eligible(True)
     cluster.run(SETTLE_S)
     cluster.all[7].stop()
     cluster.settle()
-    assert not any(view.has_spare for view in views)
+    assert not any(view.has_standby for view in views)
 
 
 def test_only_nodes_that_fail_count_as_harmed() -> None:
@@ -282,4 +282,4 @@ def test_only_nodes_that_fail_count_as_harmed() -> None:
     cluster.settle()
     restarted.start()
     cluster.settle()
-    assert judge.gossip.unharmed == {each.address for each in (restarted, left, working)}
+    assert judge.gossip.healthy_addresses == {each.address for each in (restarted, left, working)}

@@ -28,7 +28,7 @@ def test_a_fault_that_lasts_lets_another_node_take_over() -> None:
     assert seconds(Health(0), None, hangs=True) == SILENT_S + HERE_S - LOOK_S
 
 
-def test_a_node_stays_the_owner_if_no_other_one_could_do_better() -> None:
+def test_a_node_stays_the_leader_if_no_other_one_could_do_better() -> None:
     assert seconds(Health(0), FULL, spare=False) == float("inf")
     assert seconds(Health(0), None) == float("inf")
 

@@ -5,9 +5,9 @@ from itertools import count
 import pytest
 
 from hearth.core.cluster.leases import Lease, Question, Vote, Voter, Voters, Wish, better
-from hearth.core.cluster.nodes import Address
+from hearth.core.cluster.nodes import NodeAddress
 from tests.sim.network import Clock, Network
-from tests.sizes import seeds
+from tests.support.sizes import seeds
 
 SLOT = 7
 TEXT_S = 5.0
@@ -41,9 +41,9 @@ class Database:
 class Machine:
     """A computer with a node that votes, and that wants to own the slot."""
 
-    def __init__(self, world: "World", number: int) -> None:
-        self.world, self.network, self.database = world, world.network, world.database
-        self.address = Address("10.0.0.1", number)
+    def __init__(self, sim: "Simulation", number: int) -> None:
+        self.sim, self.network, self.database = sim, sim.network, sim.database
+        self.address = NodeAddress("10.0.0.1", number)
         self.clock = Clock(self.network)
         self.life = 0
         self.start()
@@ -53,7 +53,7 @@ class Machine:
         self.life += 1
         now = self.clock.now()
         self.voter = Voter(self.address, now)
-        self.lease = Lease(self.database.voters, now, self.world.numbers.__next__)
+        self.lease = Lease(self.database.voters, now, self.sim.numbers.__next__)
         for what in (self.renew, self.watch, self.write, self.care):
             self.later(self.network.dice.random() * 0.1, what)
 
@@ -66,7 +66,7 @@ class Machine:
         epoch = self.lease.release(self.clock.now(), SLOT)
         if epoch is not None and not self.database.away:
             self.network.at(self.network.now + 0.05, self.database.release, epoch)
-        self.later(0.05, self.world.stop, self)
+        self.later(0.05, self.sim.stop, self)
 
     def later(self, s: float, what, *arguments) -> None:
         """Call `what` unless this life has ended by then."""
@@ -78,20 +78,20 @@ class Machine:
 
         self.network.at(self.network.now + s, call)
 
-    def ask(self, questions: list[tuple[Address, Question]]) -> None:
+    def ask(self, questions: list[tuple[NodeAddress, Question]]) -> None:
         for target, question in questions:
-            machine = self.world.machines[target]
+            machine = self.sim.machines[target]
             self.network.send(self.address, target, machine.answer, self, question)
 
     def answer(self, asking: "Machine", question: Question) -> None:
-        if self in self.world.running:
+        if self in self.sim.running:
             vote = self.voter.answer(self.clock.now(), question)
             self.network.send(self.address, asking.address, asking.hear, self.address, vote)
 
-    def hear(self, source: Address, vote: Vote) -> None:
+    def hear(self, source: NodeAddress, vote: Vote) -> None:
         """Count a vote, and write to the database what a majority allows."""
         question = self.lease.receive(self.clock.now(), source, vote)
-        if question is None or self.database.away or self not in self.world.running:
+        if question is None or self.database.away or self not in self.sim.running:
             return
         s = self.network.dice.uniform(0.001, 0.1)
         if question.wish is Wish.END and question.holder == self.database.holder:
@@ -103,9 +103,7 @@ class Machine:
     def wanted(self, voters: Voters) -> Voters | None:
         """Return better voters. Different nodes see different nodes running."""
         running = [
-            each.address
-            for each in self.world.running
-            if self.network.dice.random() < self.world.seen
+            each.address for each in self.sim.running if self.network.dice.random() < self.sim.seen
         ]
         return better(voters, running)
 
@@ -143,21 +141,21 @@ class Machine:
     def acknowledge(self, epoch: int) -> None:
         if self.lease.epoch(self.clock.now(), SLOT) == epoch:
             assert epoch == self.database.epoch, "another node has taken the slot"
-            self.world.acknowledged.append((self.network.now, epoch))
+            self.sim.acknowledged.append((self.network.now, epoch))
 
 
-class World:
+class Simulation:
     """Machines and their database."""
 
     def __init__(self, seed: int, size: int, loss: float = 0.0, seen: float = 1.0) -> None:
         self.network = Network(seed, loss)
         self.numbers = count(1)
-        self.database = Database(self.network, Voters(1, (Address("10.0.0.1", 0),)))
+        self.database = Database(self.network, Voters(1, (NodeAddress("10.0.0.1", 0),)))
         self.acknowledged: list[tuple[float, int]] = []
         """When messages were acknowledged, and in which epoch."""
         self.seen = seen
         """The part of the running nodes that each one knows."""
-        self.machines: dict[Address, Machine] = {}
+        self.machines: dict[NodeAddress, Machine] = {}
         self.running: list[Machine] = []
         for number in range(size):
             machine = Machine(self, number)
@@ -187,68 +185,68 @@ class World:
 
 
 @pytest.mark.parametrize("seed", seeds(8, 3000))
-def test_no_slot_has_two_owners(seed: int) -> None:
+def test_no_slot_has_two_leaders(seed: int) -> None:
     """Nodes end and start, also those that vote. The network splits, and the database is away."""
-    world = World(seed, 3 + seed % 5, loss=0.1, seen=0.6)
-    dice = world.network.dice
-    world.run(15)
+    sim = Simulation(seed, 3 + seed % 5, loss=0.1, seen=0.6)
+    dice = sim.network.dice
+    sim.run(15)
     for _ in range(25):
-        machine = dice.choice([*world.machines.values()])
+        machine = dice.choice([*sim.machines.values()])
         faults = ("stop", "start", "start", "split", "join", "away", "back", "owner", "leave")
         match dice.choice(faults):
             case "stop":
-                world.stop(machine)
+                sim.stop(machine)
             case "start":
-                world.start(machine)
+                sim.start(machine)
             case "split":
-                world.network.sides = {each: dice.randrange(2) for each in world.machines}
+                sim.network.sides = {machine: dice.randrange(2) for machine in sim.machines}
             case "join":
-                world.network.sides.clear()
+                sim.network.sides.clear()
             case "owner":
-                world.stop(world.owner() or machine)
+                sim.stop(sim.owner() or machine)
             case "leave":
-                (world.owner() or machine).leave()
+                (sim.owner() or machine).leave()
             case what:
-                world.database.away = what == "away"
-        world.run(dice.uniform(0, 6))
-    world.database.away = False
-    world.network.sides.clear()
-    for machine in world.machines.values():
-        if machine not in world.running:
-            world.start(machine)
-    world.run(20)
-    assert world.network.now - world.acknowledged[-1][0] < TEXT_S, "nobody owns the slot"
+                sim.database.away = what == "away"
+        sim.run(dice.uniform(0, 6))
+    sim.database.away = False
+    sim.network.sides.clear()
+    for machine in sim.machines.values():
+        if machine not in sim.running:
+            sim.start(machine)
+    sim.run(20)
+    assert sim.network.now - sim.acknowledged[-1][0] < TEXT_S, "nobody owns the slot"
 
 
 @pytest.mark.parametrize("seed", seeds(3, 500))
-def test_a_killed_owner_is_replaced(seed: int) -> None:
-    world = World(seed, 3 + seed % 4, loss=0.01)
-    world.network.late = 0  # A request of the owner that arrives after its death delays the vote.
-    world.run(30)
-    assert len(world.database.voters.addresses) >= 3
-    while (owner := world.owner()) is None:  # Lost datagrams can end a lease.
-        world.run(0.1)
-    killed = world.network.now
-    world.stop(owner)
-    world.run(10)
-    after = [at for at, _ in world.acknowledged if at > killed]
+def test_a_killed_leader_is_replaced(seed: int) -> None:
+    sim = Simulation(seed, 3 + seed % 4, loss=0.01)
+    sim.network.late = 0  # A request of the owner that arrives after its death delays the vote.
+    sim.run(30)
+    assert len(sim.database.voters.addresses) >= 3
+    while (owner := sim.owner()) is None:  # Lost datagrams can end a lease.
+        sim.run(0.1)
+    killed = sim.network.now
+    sim.stop(owner)
+    sim.run(10)
+    after = [at for at, _ in sim.acknowledged if at > killed]
     assert after[0] - killed < TEXT_S
 
 
 def test_a_slot_that_was_given_away_is_taken_at_once() -> None:
-    world = World(1, 3)
-    world.run(10)
-    owner, left = world.owner(), world.network.now
+    sim = Simulation(1, 3)
+    sim.run(10)
+    owner, left = sim.owner(), sim.network.now
     assert owner is not None
-    epoch = world.database.epoch
+    epoch = sim.database.epoch
     owner.leave()
-    world.run(1)
-    assert world.acknowledged[-1] > (left + 0.5, epoch)
-    assert world.database.epoch == epoch + 1
+    sim.run(1)
+    assert sim.acknowledged[-1] > (left + 0.5, epoch)
+    assert sim.database.epoch == epoch + 1
 
 
 def voters(count: int) -> Voters:
-    return Voters(1, tuple(Address("10.0.0.1", number) for number in range(count)))
+    return Voters(1, tuple(NodeAddress("10.0.0.1", number) for number in range(count)))
 
 
 def test_a_voter_renews_no_lease_whose_end_it_confirmed() -> None:
@@ -323,14 +321,14 @@ def test_votes_for_a_former_life_renew_no_lease() -> None:
     ],
 )
 def test_voters_are_replaced(present: list[int], running: list[int], expected: list[int]) -> None:
-    def at(numbers: list[int]) -> tuple[Address, ...]:
-        return tuple(Address("10.0.0.1", number) for number in numbers)
+    def at(numbers: list[int]) -> tuple[NodeAddress, ...]:
+        return tuple(NodeAddress("10.0.0.1", number) for number in numbers)
 
     assert better(Voters(4, at(present)), at(running)) == (expected and Voters(5, at(expected)))
 
 
 def test_a_lease_is_late_after_two_lost_renewals() -> None:
-    me = Address("10.0.0.1", 1)
+    me = NodeAddress("10.0.0.1", 1)
     voters = Voters(1, (me,))
     lease = Lease(voters, 0.0, count(1).__next__)
     ((_, question),) = lease.tick(0.0)

@@ -1,4 +1,4 @@
-// Derives the tables of hearth/core/emoji.py from Unicode's emoji data, as node's ICU has it.
+// Derives the tables of hearth/core/text/emoji.py from Unicode's emoji data, as node's ICU has it.
 //
 //     node tests/unit/derive_emoji.mjs
 const ranges = (property) => {

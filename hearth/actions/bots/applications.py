@@ -6,135 +6,141 @@ from contextlib import suppress
 from msgspec import UNSET
 from msgspec.structs import replace
 
-from hearth.actions.bots.endpoints import verify_endpoint
-from hearth.actions.bots.scopes import OfApplication
-from hearth.actions.messages.assets import PICTURE_BODY_BYTES, set_picture
-from hearth.core.commits import Noun
-from hearth.core.errors import UNKNOWN_APPLICATION, Refused, invalid_form
-from hearth.core.limits import Rate
-from hearth.core.models.applications import ApplicationObject, ApplicationPatch, application_object
-from hearth.core.models.users import Application
+from hearth.actions.bots.interactions.http_endpoints import verify_endpoint
+from hearth.actions.bots.scopes import ApplicationScope
+from hearth.actions.messages.files.assets import IMAGE_BODY_BYTES, prepare_image_change
+from hearth.core.bots.models import ApplicationObject, ApplicationPatch, application_object
+from hearth.core.commits import Entity
+from hearth.core.encryption import NONCE_BYTES, seal
+from hearth.core.errors import UNKNOWN_APPLICATION, ApiError, invalid_form
 from hearth.core.operations import OPERATIONS, SYSTEM, operation
-from hearth.core.seal import NONCE_BYTES, seal
-from hearth.world.gate import call
-from hearth.world.scopes import AsBot, OfUser, Scope
-from hearth.world.world import World
+from hearth.core.rate_limits import Rate
+from hearth.core.users.models import Application
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import BotScope, Scope, SystemUserScope
 
-CHANGES = Rate(30, per=60)
+UPDATE_RATE = Rate(30, per=60)
 """Rate limit for changes of an application."""
 
-_OWNER_ONLY = ("name", "bot_public", "bot_require_code_grant", "redirect_uris")
+_OWNER_ONLY_FIELDS = ("name", "bot_public", "bot_require_code_grant", "redirect_uris")
 """Fields that a bot cannot change. A leaked token must not redirect people's logins."""
 
 
-def with_keys(world: World, application: Application) -> Application:
+def with_new_key_pair(runtime: Runtime, application: Application) -> Application:
     """Return the application with a new Ed25519 key pair, whose private key is sealed."""
     # Imported here because few processes need it, and the import takes 90 ms.
     from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
-    private = Ed25519PrivateKey.generate()
+    private_key = Ed25519PrivateKey.generate()
     nonce = secrets.token_bytes(NONCE_BYTES)
-    use = f"application {application.id}"
+    purpose = f"application {application.id}"
     return replace(
         application,
-        public_key=private.public_key().public_bytes_raw(),
-        private_key=seal(world.settings.key, use, private.private_bytes_raw(), nonce),
+        public_key=private_key.public_key().public_bytes_raw(),
+        private_key=seal(runtime.settings.key, purpose, private_key.private_bytes_raw(), nonce),
     )
 
 
 @operation(name="make_application_keys", commits=True)
-async def make_application_keys(here: OfUser) -> None:
+async def make_application_keys(scope: SystemUserScope) -> None:
     """Create the keys of a bot's application if an older version created it without keys."""
-    application = await here.world.directory.application_of(int(here.params["user_id"]))
+    application = await scope.runtime.metadata.bot_application(int(scope.params["user_id"]))
     if application is not None and application.public_key is None:
-        await here.world.save([with_keys(here.world, application)])
+        await scope.runtime.save([with_new_key_pair(scope.runtime, application)])
 
 
-async def shown(world: World, application: Application) -> ApplicationObject:
+async def serialize_application(runtime: Runtime, application: Application) -> ApplicationObject:
     """Return an application as its bot or its owner sees it."""
     bot_id = application.bot_id
-    await world.load_users([bot_id, application.owner_id])
-    guilds = await world.directory.guilds_of(bot_id)
-    bot, owner = world.user(bot_id), world.user(application.owner_id)
+    await runtime.load_users([bot_id, application.owner_id])
+    guilds = await runtime.metadata.user_guild_ids(bot_id)
+    bot, owner = runtime.user(bot_id), runtime.user(application.owner_id)
     return application_object(application, bot, owner, len(guilds))
 
 
-async def keyed(world: World, application: Application) -> Application:
-    """Return the application with its keys. The caller must not hold the lock of its home."""
+async def ensure_key_pair(runtime: Runtime, application: Application) -> Application:
+    """Return the application with its keys. The caller must not hold the lock of its aggregate."""
     if application.public_key is not None:
         return application
-    with suppress(Refused):  # A full disk must not keep a bot from logging in.
-        at = {"user_id": application.bot_id}
-        await call(world, OPERATIONS["make_application_keys"], SYSTEM, at)
-    return await world.directory.application(application.id) or application
+    with suppress(ApiError):  # A full disk must not keep a bot from logging in.
+        params = {"user_id": application.bot_id}
+        await dispatch(runtime, OPERATIONS["make_application_keys"], SYSTEM, params)
+    return await runtime.metadata.get_application(application.id) or application
 
 
-async def _mine(here: AsBot) -> Application:
-    application = await here.world.directory.application_of(here.who.user_id)
+async def _get_own_application(scope: BotScope) -> Application:
+    application = await scope.runtime.metadata.bot_application(scope.caller.user_id)
     if application is None:
-        raise Refused(UNKNOWN_APPLICATION)
+        raise ApiError(UNKNOWN_APPLICATION)
     return application
 
 
 @operation("GET", "/applications/@me")
-async def get_my_application(here: AsBot) -> ApplicationObject:
+async def get_my_application(scope: BotScope) -> ApplicationObject:
     """Return the calling bot's application."""
-    return await shown(here.world, await keyed(here.world, await _mine(here)))
+    return await serialize_application(
+        scope.runtime, await ensure_key_pair(scope.runtime, await _get_own_application(scope))
+    )
 
 
 @operation("GET", "/oauth2/applications/@me")
-async def get_my_oauth2_application(here: AsBot) -> ApplicationObject:
+async def get_my_oauth2_application(scope: BotScope) -> ApplicationObject:
     """Return the calling bot's application, at the path that older libraries use."""
-    return await get_my_application(here)
+    return await get_my_application(scope)
 
 
 @operation("GET", "/applications/{application_id}")
-async def get_application(here: OfApplication, application_id: int) -> ApplicationObject:
+async def get_application(scope: ApplicationScope, application_id: int) -> ApplicationObject:
     """Return an application to its bot or its owner."""
-    return await shown(here.world, await keyed(here.world, here.application))
+    return await serialize_application(
+        scope.runtime, await ensure_key_pair(scope.runtime, scope.application)
+    )
 
 
-@operation("PATCH", "/applications/@me", commits=True, rate=CHANGES, body_bytes=PICTURE_BODY_BYTES)
-async def update_my_application(here: AsBot, body: ApplicationPatch) -> ApplicationObject:
+@operation(
+    "PATCH", "/applications/@me", commits=True, rate=UPDATE_RATE, body_bytes=IMAGE_BODY_BYTES
+)
+async def update_my_application(scope: BotScope, body: ApplicationPatch) -> ApplicationObject:
     """Change the calling bot's application."""
-    return await _update(here, await _mine(here), body)
+    return await _update(scope, await _get_own_application(scope), body)
 
 
 @operation(
     "PATCH",
     "/applications/{application_id}",
     commits=True,
-    rate=CHANGES,
-    body_bytes=PICTURE_BODY_BYTES,
+    rate=UPDATE_RATE,
+    body_bytes=IMAGE_BODY_BYTES,
 )
 async def update_application(
-    here: OfApplication, application_id: int, body: ApplicationPatch
+    scope: ApplicationScope, application_id: int, body: ApplicationPatch
 ) -> ApplicationObject:
     """Change an application. A new interactions endpoint is tested before it is saved."""
-    return await _update(here, here.application, body)
+    return await _update(scope, scope.application, body)
 
 
-async def _update(here: Scope, before: Application, body: ApplicationPatch) -> ApplicationObject:
-    world = here.world
+async def _update(scope: Scope, before: Application, body: ApplicationPatch) -> ApplicationObject:
+    runtime = scope.runtime
     after = replace(before, **body.values(before))
-    changed = [name for name in _OWNER_ONLY if getattr(after, name) != getattr(before, name)]
-    if changed and here.who.kind == "bot":
-        said = "Only the owner can change this, on the application's page."
-        raise invalid_form(*(((name,), "APPLICATION_OWNER_ONLY", said) for name in changed))
+    changed = [name for name in _OWNER_ONLY_FIELDS if getattr(after, name) != getattr(before, name)]
+    if changed and scope.caller.kind == "bot":
+        message = "Only the owner can change this, on the application's page."
+        raise invalid_form(*(((name,), "APPLICATION_OWNER_ONLY", message) for name in changed))
     if after.public_key is None:
-        after = with_keys(world, after)
+        after = with_new_key_pair(runtime, after)
     endpoint = after.interactions_endpoint_url
     if endpoint is not None and endpoint != before.interactions_endpoint_url:
-        await verify_endpoint(world, after, endpoint)
-    pictures: list[Noun] = []
-    delete: list[Noun] = []
+        await verify_endpoint(runtime, after, endpoint)
+    images: list[Entity] = []
+    delete: list[Entity] = []
     for name, folder in (("icon", "app-icons"), ("cover_image", "app-covers")):
         if (data_uri := getattr(body, name)) is not UNSET:
             path = f"{folder}/{after.id}"
-            made = await set_picture(world, name, data_uri, path, user_id=after.bot_id)
-            after = replace(after, **{name: made.hash})
-            pictures += made.save
-            delete += made.delete
+            change = await prepare_image_change(runtime, name, data_uri, path, user_id=after.bot_id)
+            after = replace(after, **{name: change.hash})
+            images += change.save
+            delete += change.delete
     if after != before:
-        await world.commit(here.home, [after], delete, [], pictures)
-    return await shown(world, after)
+        await runtime.commit(scope.aggregate, [after], delete, [], images)
+    return await serialize_application(runtime, after)

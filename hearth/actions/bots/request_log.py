@@ -1,41 +1,55 @@
-"""The request log: each process notes refusals, and the owner of the bot's home stores them."""
+"""The request log: each process notes refusals, and the owner of the bot's aggregate stores
+them.
+"""
 
 import asyncio
-from collections.abc import Sequence
+import base64
+import hashlib
+import re
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
+from typing import Any
 
 from msgspec import Struct
 
-from hearth.actions.bots.scopes import OfApplication
-from hearth.core.errors import Refused
-from hearth.core.models.request_log import Refusal, RequestLog, Source, merged
+from hearth.actions.bots.scopes import ApplicationScope
+from hearth.actions.users.auth.revoked_sessions import REVOKED_LINK_KIND
+from hearth.core import permissions
+from hearth.core.bots.request_log import (
+    RequestLog,
+    RequestLogEntry,
+    RequestSource,
+    merge_log_entries,
+)
+from hearth.core.errors import INVALID_FORM, MISSING_PERMISSIONS, UNAUTHORIZED, ApiError
+from hearth.core.ids import MAX_ID
 from hearth.core.operations import OPERATIONS, SYSTEM, operation
-from hearth.world.gate import call
-from hearth.world.scopes import OfUser
-from hearth.world.world import World
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import SystemUserScope
 
 PATH = "/applications/{application_id}/request-log"
 
-GATHER_S = 1.0
+FLUSH_DELAY_S = 1.0
 """Seconds for which a process gathers the refusals of an application before it stores them."""
 
-MOST_CHARACTERS = 300
+MAX_TEXT_LENGTH = 300
 """Maximum length of each text in an entry."""
 
-MOST_DETAILS = 10
+MAX_DETAILS = 10
 """Maximum wrong fields or missing permissions in an entry."""
 
 
-class Noted(Struct):
+class RequestLogBatch(Struct):
     """Refusals that one process has gathered."""
 
-    refusals: tuple[Refusal, ...]
+    refusals: tuple[RequestLogEntry, ...]
 
 
-def note_refusal(
-    world: World,
+def log_failure(
+    runtime: Runtime,
     application_id: int,
-    source: Source,
+    source: RequestSource,
     subject: str,
     *,
     reason: str,
@@ -46,63 +60,160 @@ def note_refusal(
 ) -> None:
     """Add an entry to an application's request log, from any process, without waiting.
 
-    A bot has the ID of its application. `Refusal` explains the arguments. No text may hold a token
-    or something that a member wrote.
+    A bot has the ID of its application. `RequestLogEntry` explains the arguments. No text may hold
+    a token or something that a member wrote.
     """
-    refusal = Refusal(
+    entry = RequestLogEntry(
         source=source,
-        subject=_short(subject),
-        reason=_short(reason),
+        subject=_sanitize(subject),
+        reason=_sanitize(reason),
         remedy=remedy,
         code=code,
         status=status,
-        details=tuple(map(_short, details[:MOST_DETAILS])),
-        at_ms=world.wall_ms(),
+        details=tuple(map(_sanitize, details[:MAX_DETAILS])),
+        at_ms=runtime.wall_ms(),
     )
-    waiting = world.applications.refusals
-    if application_id not in waiting:
-        asyncio.get_running_loop().call_later(GATHER_S, _start_storing, world, application_id)
-    waiting[application_id] = merged([refusal, *waiting.get(application_id, ())])
+    pending = runtime.applications.pending_log_entries
+    if application_id not in pending:
+        asyncio.get_running_loop().call_later(FLUSH_DELAY_S, _start_flush, runtime, application_id)
+    pending[application_id] = merge_log_entries([entry, *pending.get(application_id, ())])
 
 
-def _short(text: str) -> str:
+def _sanitize(text: str) -> str:
     """Return a text that every database can store."""
-    return text[:MOST_CHARACTERS].encode(errors="replace").decode().replace("\0", "?")
+    return text[:MAX_TEXT_LENGTH].encode(errors="replace").decode().replace("\0", "?")
 
 
-def _start_storing(world: World, application_id: int) -> None:
+def _start_flush(runtime: Runtime, application_id: int) -> None:
     with suppress(RuntimeError):  # The process is stopping.
-        world.tasks.start(_store(world, application_id), name="request-log")
+        runtime.tasks.start(_flush(runtime, application_id), name="request-log")
 
 
-async def _store(world: World, application_id: int) -> None:
+async def _flush(runtime: Runtime, application_id: int) -> None:
     """Store what this process has noted for an application. If storage fails, it is dropped."""
-    refusals = world.applications.refusals.pop(application_id, ())
-    if refusals:
-        with suppress(Refused):
-            at = {"user_id": application_id}
-            await call(world, OPERATIONS["store_refusals"], SYSTEM, at, Noted(refusals))
+    entries = runtime.applications.pending_log_entries.pop(application_id, ())
+    if entries:
+        with suppress(ApiError):
+            params = {"user_id": application_id}
+            await dispatch(
+                runtime, OPERATIONS["store_refusals"], SYSTEM, params, RequestLogBatch(entries)
+            )
 
 
 @operation(name="store_refusals", commits=True)
-async def store_refusals(here: OfUser, body: Noted) -> None:
-    """Add refusals to a request log, under the lock of the bot's home."""
-    world, application_id = here.world, int(here.params["user_id"])
-    log = await world.directory.request_log(application_id)
-    refusals = merged([*body.refusals, *(log.refusals if log else ())])
-    await world.write([RequestLog(application_id=application_id, refusals=refusals)])
+async def append_request_log(scope: SystemUserScope, body: RequestLogBatch) -> None:
+    """Add refusals to a request log, under the lock of the bot's aggregate."""
+    runtime, application_id = scope.runtime, int(scope.params["user_id"])
+    log = await runtime.metadata.get_request_log(application_id)
+    entries = merge_log_entries([*body.refusals, *(log.refusals if log else ())])
+    await runtime.write([RequestLog(application_id=application_id, refusals=entries)])
 
 
 @operation("GET", PATH)
-async def get_request_log(here: OfApplication, application_id: int) -> list[Refusal]:
+async def get_request_log(scope: ApplicationScope, application_id: int) -> list[RequestLogEntry]:
     """Return the last 100 refusals of an application, the newest first."""
-    log = await here.world.directory.request_log(application_id)
-    waiting = here.world.applications.refusals.get(application_id, ())
-    return list(merged([*waiting, *(log.refusals if log else ())]))
+    log = await scope.runtime.metadata.get_request_log(application_id)
+    pending = scope.runtime.applications.pending_log_entries.get(application_id, ())
+    return list(merge_log_entries([*pending, *(log.refusals if log else ())]))
 
 
 @operation("DELETE", PATH, commits=True)
-async def clear_request_log(here: OfApplication, application_id: int) -> None:
+async def clear_request_log(scope: ApplicationScope, application_id: int) -> None:
     """Delete all entries of an application's request log."""
-    here.world.applications.refusals.pop(application_id, None)
-    await here.world.write([], [RequestLog(application_id=application_id)])
+    scope.runtime.applications.pending_log_entries.pop(application_id, None)
+    await scope.runtime.write([], [RequestLog(application_id=application_id)])
+
+
+REVOKED_TOKEN_HINT = (
+    "The bot uses a token that was reset or revoked. Give it the current token, or reset the token"
+    " again."
+)
+
+_ROLE_HIERARCHY_HINT = (
+    "Check the bot's permissions, and move its role above the role or member that it changes."
+    " A bot can grant only permissions that it has."
+)
+_MISSING_PERMISSION_HINT = (
+    "Give the bot's role these permissions, and check the permissions of the channel."
+)
+
+_QUOTED = re.compile(r'".*"', re.DOTALL)
+"""The value that the message about a wrong field repeats. It can be something that people wrote."""
+
+_TOKEN = re.compile(r"([\w-]{2,27})\.[\w-]+\.[\w-]+", re.ASCII)
+
+
+def log_api_error(
+    runtime: Runtime,
+    application_id: int,
+    source: RequestSource,
+    subject: str,
+    exc: ApiError,
+    *,
+    if_unauthorized: str = REVOKED_TOKEN_HINT,
+) -> None:
+    """Add a refused call to an application's request log. The last argument is a remedy."""
+    error = exc.error
+    details = [
+        *permissions.permission_names(exc.missing_permissions),
+        *_format_field_errors(exc.extra.get("errors", {})),
+    ]
+    reason, remedy = exc.body["message"], error.remedy
+    if exc.missing_permissions:
+        remedy = _MISSING_PERMISSION_HINT
+    elif error is INVALID_FORM and details:
+        remedy = "Correct these fields of the request."
+    elif error is UNAUTHORIZED:
+        remedy = if_unauthorized
+    elif error is MISSING_PERMISSIONS:
+        remedy = _ROLE_HIERARCHY_HINT
+    elif exc.extra.get("global"):
+        reason = "The bot sent more requests in one second than all routes together allow."
+    log_failure(
+        runtime,
+        application_id,
+        source,
+        subject,
+        reason=reason,
+        remedy=remedy,
+        code=error.code,
+        status=error.status if source == "rest" else 0,
+        details=details,
+    )
+
+
+def _format_field_errors(errors: Mapping[str, Any], path: tuple[str, ...] = ()) -> Iterator[str]:
+    """Yield a line for each wrong field of a form, without its value."""
+    for key, inner in errors.items():
+        if key != "_errors":
+            yield from _format_field_errors(inner, (*path, key))
+            continue
+        for error in inner:
+            message = _QUOTED.sub("…", error["message"])
+            yield f"{'.'.join(path)}: {message}" if path else message
+
+
+async def find_application_by_token(runtime: Runtime, token: str) -> int | None:
+    """Return the ID of the application whose bot has this token, or had it before a reset.
+
+    Guessed tokens give None, so strangers cannot write into a request log.
+    """
+    caller = await runtime.tokens.authenticate(token)
+    if caller is None:
+        return await find_application_by_revoked_token(runtime, token)
+    return caller.user_id if caller.kind == "bot" else None
+
+
+async def find_application_by_revoked_token(runtime: Runtime, token: str) -> int | None:
+    """Return the ID of the application whose bot had this token until somebody ended it."""
+    parts = _TOKEN.fullmatch(token.removeprefix("Bot ").strip())
+    if parts is None:
+        return None
+    try:
+        bot_id = int(base64.urlsafe_b64decode(parts[1] + "=="))
+    except ValueError:
+        return None
+    if not 0 < bot_id <= MAX_ID or await runtime.applications.find(bot_id) is None:
+        return None
+    link = await runtime.metadata.one_time_link(hashlib.sha256(parts[0].encode()).digest())
+    return bot_id if link is not None and link.kind == REVOKED_LINK_KIND else None

@@ -1,1 +1,1 @@
-"""Community life: scheduled events, templates, discovery, the widget and the way in."""
+"""Discovery, templates, the widget, onboarding and membership screening."""

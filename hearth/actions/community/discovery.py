@@ -4,31 +4,31 @@ from collections import Counter
 
 from msgspec import Struct
 
-from hearth.actions.guilds.joining import Way, join
-from hearth.core.errors import UNAUTHORIZED, UNKNOWN_GUILD, USERS_ONLY, Refused
-from hearth.core.limits import Rate
-from hearth.core.models.channels import Channel
-from hearth.core.models.discovery import (
-    LISTED,
+from hearth.actions.guilds.join import JoinOptions, join_guild
+from hearth.core.community.discovery import (
+    DISCOVERABLE_FEATURE,
     DiscoveryQuery,
     ListedGuildObject,
     ListedGuildsObject,
     LiveStageObject,
 )
-from hearth.core.models.guilds import Guild, GuildPreviewObject, Snapshot, guild_preview_object
-from hearth.core.models.invites import InviteChannelObject
-from hearth.core.models.voice import stage_object
+from hearth.core.errors import UNAUTHORIZED, UNKNOWN_GUILD, USERS_ONLY, ApiError
+from hearth.core.guilds.channels import Channel
+from hearth.core.guilds.invites import InviteChannelObject
+from hearth.core.guilds.models import Guild, GuildPreviewObject, Snapshot, guild_preview_object
+from hearth.core.guilds.public_access import is_open_to_everyone
 from hearth.core.operations import operation
-from hearth.core.outsiders import open_to_all
-from hearth.core.permissions import P, resolve
-from hearth.core.text.words import search_terms, words
-from hearth.world.scopes import AsPerson, InGuild
-from hearth.world.world import World
+from hearth.core.permissions import P, resolve_permissions
+from hearth.core.rate_limits import Rate
+from hearth.core.text.words import search_terms, tokenize
+from hearth.core.voice.models import stage_object
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import GuildScope, HumanScope
 
-PUBLIC = 1
+PUBLIC_PRIVACY_LEVEL = 1
 """The privacy level of a stage that people outside of its guild can find."""
 
-MOST_STAGES = 48
+MAX_STAGES = 48
 """Maximum stages in the list."""
 
 
@@ -39,120 +39,129 @@ class JoinedObject(Struct, gc=False, kw_only=True):
     is_member: bool
 
 
-class AsVisitor(InGuild):
+class GuildVisitorScope(GuildScope):
     """For members of the guild `guild_id`, and for all accounts if the guild is listed.
 
     Visitors have no permissions. Others get the same answer as for an unknown guild.
     """
 
-    def admit(self) -> None:
-        snapshot = self.home.snapshot
-        if self.who.kind not in ("user", "bot"):
-            raise Refused(UNAUTHORIZED)
+    def authorize(self) -> None:
+        snapshot = self.aggregate.snapshot
+        if self.caller.kind not in ("user", "bot"):
+            raise ApiError(UNAUTHORIZED)
         if snapshot is None or snapshot.guild is None:
-            raise Refused(UNKNOWN_GUILD)
+            raise ApiError(UNKNOWN_GUILD)
         self.snapshot, self._permissions = snapshot, -1
-        self.member = snapshot.members.get(self.who.user_id)
-        if self.member is None and not _is_listed(self.world, snapshot.guild):
-            raise Refused(UNKNOWN_GUILD)
+        self.member = snapshot.members.get(self.caller.user_id)
+        if self.member is None and not _is_listed(self.runtime, snapshot.guild):
+            raise ApiError(UNKNOWN_GUILD)
 
     def permissions_in(self, channel: Channel | None) -> int:
         return 0 if self.member is None else super().permissions_in(channel)
 
 
 @operation("GET", "/guilds/{guild_id}/preview")
-async def get_guild_preview(here: AsVisitor) -> GuildPreviewObject:
+async def get_guild_preview(scope: GuildVisitorScope) -> GuildPreviewObject:
     """Return the preview of a listed guild, or of one of the caller's, with emojis and counts."""
-    return guild_preview_object(here.snapshot)
+    return guild_preview_object(scope.snapshot)
 
 
 @operation("PUT", "/guilds/{guild_id}/members/@me", commits=True, rate=Rate(10, per=60))
-async def join_listed_guild(here: AsVisitor) -> JoinedObject:
+async def join_listed_guild(scope: GuildVisitorScope) -> JoinedObject:
     """Join a listed guild. Bans, rules, questions and raid protection apply as with an invite."""
-    if here.who.kind != "user":
-        raise Refused(USERS_ONLY)
-    member = here.member or await join(here, here.who.user_id, Way())
-    return JoinedObject(guild_id=str(here.guild.id), is_member=member is not None)
+    if scope.caller.kind != "user":
+        raise ApiError(USERS_ONLY)
+    member = scope.member or await join_guild(scope, scope.caller.user_id, JoinOptions())
+    return JoinedObject(guild_id=str(scope.guild.id), is_member=member is not None)
 
 
 @operation("GET", "/discoverable-guilds", rate=Rate(20, per=10))
-async def list_discoverable_guilds(here: AsPerson, query: DiscoveryQuery) -> ListedGuildsObject:
+async def list_discoverable_guilds(scope: HumanScope, query: DiscoveryQuery) -> ListedGuildsObject:
     """Return listed guilds, the largest first.
 
     Each word of `query` must be part of the name or the description. Matches by name come first.
     """
-    world, wanted = here.world, search_terms(query.query)
+    runtime, terms = scope.runtime, search_terms(query.query)
     found: list[tuple[bool, int, ListedGuildObject]] = []
-    for guild in await _listed(world):
-        if _fits(wanted, f"{guild.name} {guild.description or ''}"):
-            shown = await _shown(world, guild)
-            found.append((not _fits(wanted, guild.name), -shown.approximate_member_count, shown))
-    found.sort(key=lambda each: each[:2])
-    page = [each[2] for each in found[query.offset : query.offset + query.limit]]
+    for guild in await _load_listed_guilds(runtime):
+        if _matches_terms(terms, f"{guild.name} {guild.description or ''}"):
+            rendered = await _render_listed_guild(runtime, guild)
+            found.append(
+                (
+                    not _matches_terms(terms, guild.name),
+                    -rendered.approximate_member_count,
+                    rendered,
+                )
+            )
+    found.sort(key=lambda row: row[:2])
+    page = [row[2] for row in found[query.offset : query.offset + query.limit]]
     return ListedGuildsObject(guilds=page, total=len(found), offset=query.offset, limit=query.limit)
 
 
 @operation("GET", "/stage-instances", rate=Rate(20, per=10))
-async def list_live_stages(here: AsPerson) -> list[LiveStageObject]:
+async def list_live_stages(scope: HumanScope) -> list[LiveStageObject]:
     """Return the live stages of the caller's guilds, and the public ones of listed guilds.
 
     A public stage is in a channel that members without roles can join. The fullest comes first.
     """
-    world, me = here.world, here.who.user_id
-    listed = (guild.id for guild in await _listed(world))
+    runtime, caller_id = scope.runtime, scope.caller.user_id
+    listed = (guild.id for guild in await _load_listed_guilds(runtime))
     found: list[LiveStageObject] = []
-    for guild_id in dict.fromkeys((*await world.directory.guilds_of(me), *listed)):
-        snapshot = _in_memory(world, guild_id)
+    for guild_id in dict.fromkeys((*await runtime.metadata.user_guild_ids(caller_id), *listed)):
+        snapshot = _cached_snapshot(runtime, guild_id)
         if snapshot is None or not snapshot.stages:
             continue
-        member = snapshot.members.get(me)
-        people = Counter(state.channel_id for state in snapshot.voice_states.values())
+        member = snapshot.members.get(caller_id)
+        participant_counts = Counter(state.channel_id for state in snapshot.voice_states.values())
         for stage in snapshot.stages.values():
             channel = snapshot.channels.get(stage.channel_id)
             if channel is None:
                 continue
             if member is None:
-                shown = stage.privacy_level == PUBLIC and open_to_all(
+                is_visible = stage.privacy_level == PUBLIC_PRIVACY_LEVEL and is_open_to_everyone(
                     snapshot, channel.id, P.CONNECT
                 )
             else:
-                shown = resolve(snapshot, member, channel, world.wall_ms()) & P.VIEW_CHANNEL
-            if shown:
-                place = InviteChannelObject(
+                is_visible = (
+                    resolve_permissions(snapshot, member, channel, runtime.wall_ms())
+                    & P.VIEW_CHANNEL
+                )
+            if is_visible:
+                channel_object = InviteChannelObject(
                     id=str(channel.id), type=channel.type, name=channel.name
                 )
                 live = LiveStageObject(
                     instance=stage_object(stage),
-                    guild=await _shown(world, snapshot.the_guild),
-                    channel=place,
-                    participant_count=people[channel.id],
+                    guild=await _render_listed_guild(runtime, snapshot.required_guild),
+                    channel=channel_object,
+                    participant_count=participant_counts[channel.id],
                 )
                 found.append(live)
-    return sorted(found, key=lambda each: -each.participant_count)[:MOST_STAGES]
+    return sorted(found, key=lambda item: -item.participant_count)[:MAX_STAGES]
 
 
-def _is_listed(world: World, guild: Guild) -> bool:
-    return world.settings.discovery and LISTED in guild.features
+def _is_listed(runtime: Runtime, guild: Guild) -> bool:
+    return runtime.settings.discovery and DISCOVERABLE_FEATURE in guild.features
 
 
-async def _listed(world: World) -> list[Guild]:
-    return await world.directory.listed_guilds() if world.settings.discovery else []
+async def _load_listed_guilds(runtime: Runtime) -> list[Guild]:
+    return await runtime.metadata.listed_guilds() if runtime.settings.discovery else []
 
 
-def _fits(wanted: list[str], text: str) -> bool:
-    folded = " ".join(words(text)) if wanted else ""
-    return all(word in folded for word in wanted)
+def _matches_terms(terms: list[str], text: str) -> bool:
+    folded = " ".join(tokenize(text)) if terms else ""
+    return all(word in folded for word in terms)
 
 
-def _in_memory(world: World, guild_id: int) -> Snapshot | None:
+def _cached_snapshot(runtime: Runtime, guild_id: int) -> Snapshot | None:
     """Return a guild without loading it. A guild with people online is always in memory."""
-    home = world.homes.get(guild_id)
-    return None if home is None else home.snapshot
+    aggregate = runtime.aggregates.get(guild_id)
+    return None if aggregate is None else aggregate.snapshot
 
 
-async def _shown(world: World, guild: Guild) -> ListedGuildObject:
-    snapshot = _in_memory(world, guild.id)
-    members = len(snapshot.members) if snapshot else await world.directory.member_count(guild.id)
+async def _render_listed_guild(runtime: Runtime, guild: Guild) -> ListedGuildObject:
+    snapshot = _cached_snapshot(runtime, guild.id)
+    members = len(snapshot.members) if snapshot else await runtime.metadata.member_count(guild.id)
     return ListedGuildObject(
         id=str(guild.id),
         name=guild.name,

@@ -6,24 +6,9 @@ from itertools import chain, islice
 from msgspec import UNSET
 from msgspec.structs import replace
 
-from hearth.actions.guilds.guilds import SPOKEN
-from hearth.actions.guilds.invites import CODE_LENGTH, CODE_LETTERS, INVITABLE
-from hearth.core.errors import (
-    STORAGE_FULL,
-    UNKNOWN_GUILD,
-    WIDGET_DISABLED,
-    Refused,
-    invalid_form,
-    lacking,
-)
-from hearth.core.events.base import Event
-from hearth.core.events.guilds import GuildUpdate, InviteCreate, InviteDelete
-from hearth.core.languages.choose import texts_in
-from hearth.core.models.audit import AuditAction
-from hearth.core.models.channels import Channel
-from hearth.core.models.guilds import Guild, Snapshot
-from hearth.core.models.invites import Invite
-from hearth.core.models.widgets import (
+from hearth.actions.guilds.guilds import VOICE_CHANNEL_TYPES
+from hearth.actions.guilds.invites import CODE_ALPHABET, CODE_LENGTH, INVITABLE_TYPES
+from hearth.core.community.widget import (
     WidgetChannelObject,
     WidgetMemberObject,
     WidgetObject,
@@ -31,158 +16,189 @@ from hearth.core.models.widgets import (
     WidgetQuery,
     WidgetSettingsObject,
 )
-from hearth.core.operations import Png, operation
-from hearth.core.outsiders import open_to_all
-from hearth.core.patch import Change
+from hearth.core.community.widget_avatars import widget_avatar_path
+from hearth.core.errors import (
+    STORAGE_FULL,
+    UNKNOWN_GUILD,
+    WIDGET_DISABLED,
+    ApiError,
+    invalid_form,
+    missing_permissions,
+)
+from hearth.core.events.base import Event
+from hearth.core.guilds.audit_log import AuditAction
+from hearth.core.guilds.channels import Channel
+from hearth.core.guilds.events import GuildUpdate, InviteCreate, InviteDelete
+from hearth.core.guilds.invites import Invite
+from hearth.core.guilds.models import Guild, Snapshot
+from hearth.core.guilds.public_access import is_open_to_everyone
+from hearth.core.i18n.negotiation import get_translations
+from hearth.core.messages.files.image_processor import InvalidImageError, WidgetBanner
+from hearth.core.operations import PngImage, operation
+from hearth.core.patch import FieldChange
 from hearth.core.permissions import P
-from hearth.core.ports.pictures import BadPicture, Banner
-from hearth.core.widget_avatars import widget_avatar_path
-from hearth.world.scopes import Audit, InGuild, Open
-from hearth.world.world import World
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import AuditDraft, GuildScope, PublicScope
 
-MOST_MEMBERS = 100
+MAX_WIDGET_MEMBERS = 100
 """Maximum members in a widget."""
 
 
 @operation("GET", "/guilds/{guild_id}/widget", needs=P.MANAGE_GUILD)
-async def get_guild_widget_settings(here: InGuild) -> WidgetSettingsObject:
+async def get_guild_widget_settings(scope: GuildScope) -> WidgetSettingsObject:
     """Return the settings of a guild's widget."""
-    return _settings(here.guild)
+    return _render_settings(scope.guild)
 
 
 @operation("PATCH", "/guilds/{guild_id}/widget", needs=P.MANAGE_GUILD, commits=True)
-async def update_guild_widget_settings(here: InGuild, body: WidgetPatch) -> WidgetSettingsObject:
+async def update_guild_widget_settings(
+    scope: GuildScope, body: WidgetPatch
+) -> WidgetSettingsObject:
     """Turn the widget on or off, and choose the channel of its invite.
 
     The invite is the caller's. It is revoked when the widget goes off or gets another channel.
     """
-    before = here.guild
+    before = scope.guild
     enabled = before.widget_enabled if body.enabled is None else body.enabled
     channel_id = before.widget_channel_id if body.channel_id is UNSET else body.channel_id
     if channel_id is not None and channel_id != before.widget_channel_id:
-        _channel(here, channel_id)
-    old = new = await _invite(here.world, before)
+        _require_invitable_channel(scope, channel_id)
+    old = new = await _load_widget_invite(scope.runtime, before)
     if not enabled or channel_id is None:
         new = None
     elif old is None or old.channel_id != channel_id:
-        new = _new_invite(here, _channel(here, channel_id))
+        new = _new_invite(scope, _require_invitable_channel(scope, channel_id))
     after = replace(
         before, widget_enabled=enabled, widget_channel_id=channel_id, widget_code=new and new.code
     )
     if after != before:
-        made, revoked = ([each] if each and old != new else [] for each in (new, old))
-        tell: list[Event] = [*map(InviteDelete, revoked), *map(InviteCreate, made), GuildUpdate()]
-        was, now = _settings(before), _settings(after)
-        changed = [
-            Change("widget_enabled", was.enabled, now.enabled),
-            Change("widget_channel_id", was.channel_id, now.channel_id),
+        created, revoked = ([invite] if invite and old != new else [] for invite in (new, old))
+        events: list[Event] = [
+            *map(InviteDelete, revoked),
+            *map(InviteCreate, created),
+            GuildUpdate(),
         ]
-        audit = [Audit(AuditAction.GUILD_UPDATE, before.id, changed)] if was != now else []
-        await here.commit(save=[after], beside=made, delete=revoked, audit=audit, tell=tell)
-    return _settings(after)
+        old_settings, new_settings = _render_settings(before), _render_settings(after)
+        changed = [
+            FieldChange("widget_enabled", old_settings.enabled, new_settings.enabled),
+            FieldChange("widget_channel_id", old_settings.channel_id, new_settings.channel_id),
+        ]
+        audit = (
+            [AuditDraft(AuditAction.GUILD_UPDATE, before.id, changed)]
+            if old_settings != new_settings
+            else []
+        )
+        await scope.commit(
+            save=[after], store_only=created, delete=revoked, audit=audit, events=events
+        )
+    return _render_settings(after)
 
 
 @operation("GET", "/guilds/{guild_id}/widget.json")
-async def get_guild_widget(here: Open, guild_id: int) -> WidgetObject:
+async def get_guild_widget(scope: PublicScope, guild_id: int) -> WidgetObject:
     """Return the open voice channels of a guild, and up to 100 members who are online."""
-    world = here.world
-    snapshot = await _with_widget(world, guild_id)
-    invite = await _invite(world, snapshot.the_guild)
+    runtime = scope.runtime
+    snapshot = await _require_widget_guild(runtime, guild_id)
+    invite = await _load_widget_invite(runtime, snapshot.required_guild)
     channels = {
-        each.id: WidgetChannelObject(id=str(each.id), name=each.name, position=each.position)
-        for each in snapshot.channels.values()
-        if each.type in SPOKEN and open_to_all(snapshot, each.id, P.CONNECT)
+        item.id: WidgetChannelObject(id=str(item.id), name=item.name, position=item.position)
+        for item in snapshot.channels.values()
+        if item.type in VOICE_CHANNEL_TYPES and is_open_to_everyone(snapshot, item.id, P.CONNECT)
     }
     # People in these channels come first, so that the limit does not empty the channels.
-    talking = {i: each for i, each in snapshot.voice_states.items() if each.channel_id in channels}
-    people = chain(talking, (i for i in snapshot.presences if i not in talking))
-    known = snapshot.members
-    online = (i for i in people if i in snapshot.presences and i in known and not known[i].holds)
+    in_voice = {i: item for i, item in snapshot.voice_states.items() if item.channel_id in channels}
+    user_ids = chain(in_voice, (i for i in snapshot.presences if i not in in_voice))
+    guild_members = snapshot.members
+    online = (
+        i
+        for i in user_ids
+        if i in snapshot.presences and i in guild_members and not guild_members[i].holds
+    )
     members: list[WidgetMemberObject] = []
-    for number, user_id in enumerate(islice(online, MOST_MEMBERS)):
-        member, user = snapshot.members[user_id], world.user(user_id)
-        picture = widget_avatar_path(world.settings.key, guild_id, user)
-        shown = WidgetMemberObject(
+    for number, user_id in enumerate(islice(online, MAX_WIDGET_MEMBERS)):
+        member, user = snapshot.members[user_id], runtime.user(user_id)
+        avatar_path = widget_avatar_path(runtime.settings.key, guild_id, user)
+        rendered = WidgetMemberObject(
             id=str(number),
             username=member.nick or user.global_name or user.username,
             status=snapshot.presences[user_id].status,
-            avatar_url=world.settings.origin + picture,
+            avatar_url=runtime.settings.origin + avatar_path,
         )
-        if (state := talking.get(user_id)) is not None:
-            shown.channel_id, shown.suppress = str(state.channel_id), state.suppress
-            shown.deaf, shown.mute = member.deaf, member.mute
-            shown.self_deaf, shown.self_mute = state.self_deaf, state.self_mute
-        members.append(shown)
+        if (state := in_voice.get(user_id)) is not None:
+            rendered.channel_id, rendered.suppress = str(state.channel_id), state.suppress
+            rendered.deaf, rendered.mute = member.deaf, member.mute
+            rendered.self_deaf, rendered.self_mute = state.self_deaf, state.self_mute
+        members.append(rendered)
     return WidgetObject(
         id=str(guild_id),
-        name=snapshot.the_guild.name,
-        instant_invite=invite and f"{world.settings.origin}/invite/{invite.code}",
-        channels=sorted(channels.values(), key=lambda each: each.position),
+        name=snapshot.required_guild.name,
+        instant_invite=invite and f"{runtime.settings.origin}/invite/{invite.code}",
+        channels=sorted(channels.values(), key=lambda item: item.position),
         members=members,
         presence_count=len(snapshot.presences),
     )
 
 
 @operation("GET", "/guilds/{guild_id}/widget.png")
-async def get_guild_widget_png(here: Open, guild_id: int, query: WidgetQuery) -> Png:
-    """Return a picture with the number of members who are online, in the guild's language."""
-    world = here.world
-    snapshot = await _with_widget(world, guild_id)
-    guild = snapshot.the_guild
-    words = texts_in(guild.preferred_locale).notices
-    banner = Banner(
+async def get_guild_widget_png(scope: PublicScope, guild_id: int, query: WidgetQuery) -> PngImage:
+    """Return an image with the number of members who are online, in the guild's language."""
+    runtime = scope.runtime
+    snapshot = await _require_widget_guild(runtime, guild_id)
+    guild = snapshot.required_guild
+    strings = get_translations(guild.preferred_locale).notifications
+    banner = WidgetBanner(
         style=query.style,
         name=guild.name,
-        server=world.settings.name,
-        online=words.widget_online.format(count=len(snapshot.presences)),
-        join=words.widget_join,
+        server=runtime.settings.name,
+        online=strings.widget_online.format(count=len(snapshot.presences)),
+        join=strings.widget_join,
     )
-    icon = await world.directory.asset(f"icons/{guild_id}") if guild.icon else None
+    icon = await runtime.metadata.asset(f"icons/{guild_id}") if guild.icon else None
     try:
-        return Png(await world.pictures.banner(banner, icon and icon.blob))
-    except BadPicture as error:  # The machine lacks memory or time.
-        raise Refused(STORAGE_FULL) from error
+        return PngImage(await runtime.images.render_banner(banner, icon and icon.blob))
+    except InvalidImageError as error:  # The machine lacks memory or time.
+        raise ApiError(STORAGE_FULL) from error
 
 
-async def _with_widget(world: World, guild_id: int) -> Snapshot:
+async def _require_widget_guild(runtime: Runtime, guild_id: int) -> Snapshot:
     # The guild may belong to another process. Its copy is enough, because nothing is changed.
-    snapshot = (await world.home(guild_id)).snapshot if guild_id else None
+    snapshot = (await runtime.load_aggregate(guild_id)).snapshot if guild_id else None
     if snapshot is None or snapshot.guild is None:
-        raise Refused(UNKNOWN_GUILD)
+        raise ApiError(UNKNOWN_GUILD)
     if not snapshot.guild.widget_enabled:
-        raise Refused(WIDGET_DISABLED)
+        raise ApiError(WIDGET_DISABLED)
     return snapshot
 
 
-def _settings(guild: Guild) -> WidgetSettingsObject:
+def _render_settings(guild: Guild) -> WidgetSettingsObject:
     channel_id = None if guild.widget_channel_id is None else str(guild.widget_channel_id)
     return WidgetSettingsObject(enabled=guild.widget_enabled, channel_id=channel_id)
 
 
-async def _invite(world: World, guild: Guild) -> Invite | None:
+async def _load_widget_invite(runtime: Runtime, guild: Guild) -> Invite | None:
     """Return the widget's invite, unless it was revoked or its channel was deleted."""
     if guild.widget_code is None or guild.widget_channel_id is None:
         return None
-    return await world.directory.invite(guild.widget_code)
+    return await runtime.metadata.invite(guild.widget_code)
 
 
-def _channel(here: InGuild, channel_id: int) -> Channel:
-    channel = here.snapshot.channels.get(channel_id)
-    if channel is None or not here.permissions_in(channel) & P.VIEW_CHANNEL:
+def _require_invitable_channel(scope: GuildScope, channel_id: int) -> Channel:
+    channel = scope.snapshot.channels.get(channel_id)
+    if channel is None or not scope.permissions_in(channel) & P.VIEW_CHANNEL:
         raise invalid_form((("channel_id",), "CHANNEL_INVALID", "Channel does not exist."))
-    if channel.type not in INVITABLE:
+    if channel.type not in INVITABLE_TYPES:
         text = "The channel has the wrong type."
         raise invalid_form((("channel_id",), "CHANNEL_INVALID_TYPE", text))
     return channel
 
 
-def _new_invite(here: InGuild, channel: Channel) -> Invite:
-    if not here.permissions_in(channel) & P.CREATE_INSTANT_INVITE:
-        raise lacking(P.CREATE_INSTANT_INVITE)
+def _new_invite(scope: GuildScope, channel: Channel) -> Invite:
+    if not scope.permissions_in(channel) & P.CREATE_INSTANT_INVITE:
+        raise missing_permissions(P.CREATE_INSTANT_INVITE)
     return Invite(
-        code="".join(secrets.choice(CODE_LETTERS) for _ in range(CODE_LENGTH)),
-        guild_id=here.guild.id,
+        code="".join(secrets.choice(CODE_ALPHABET) for _ in range(CODE_LENGTH)),
+        guild_id=scope.guild.id,
         channel_id=channel.id,
-        inviter_id=here.who.user_id or None,
-        created_at_ms=here.world.wall_ms(),
+        inviter_id=scope.caller.user_id or None,
+        created_at_ms=scope.runtime.wall_ms(),
     )

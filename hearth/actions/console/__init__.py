@@ -1,1 +1,1 @@
-"""The operations behind the operator's console in the web client."""
+"""Operations behind the operator console in the web client."""

@@ -6,68 +6,80 @@ that runs the imports, whichever worker or node the browser has reached.
 
 from pathlib import PurePath
 
-from hearth.actions.console.scopes import InConsole
-from hearth.core.errors import Refused, invalid_form
-from hearth.core.import_errors import (
+from hearth.actions.console.scopes import ConsoleScope
+from hearth.core.errors import (
     IMPORT_FILE_IN_USE,
     NO_ROOM_FOR_UPLOAD,
     UNKNOWN_IMPORT_FILE,
     UNKNOWN_IMPORT_UPLOAD,
+    ApiError,
+    invalid_form,
 )
-from hearth.core.imports.state import State
-from hearth.core.limits import Rate
-from hearth.core.models.import_files import (
-    PIECE_BYTES,
+from hearth.core.imports.forms import (
+    MAX_CHUNK_BYTES,
+    ImportChunk,
+    ImportChunkQuery,
     ImportFileList,
-    ImportFileNamed,
     ImportFileObject,
-    ImportPiece,
-    ImportPieceQuery,
-    ImportUploadAsked,
+    ImportFileRef,
+    ImportUploadForm,
     ImportUploadObject,
 )
+from hearth.core.imports.models import ImportStatus
+from hearth.core.imports.ports import (
+    ImportFile,
+    ImportFolder,
+    InvalidChunkError,
+    UnknownUploadError,
+    UploadSpaceError,
+)
 from hearth.core.operations import operation
-from hearth.core.ports.import_folder import BadPiece, ImportFolder, Kept, NoRoom, NoUpload
-from hearth.core.wire import timestamp
-from hearth.world.scopes import AsOperator, Scope
+from hearth.core.rate_limits import Rate
+from hearth.core.serialization import timestamp
+from hearth.runtime.scopes import OperatorScope, Scope
 
-_READING = frozenset({State.CHECKING, State.RUNNING, State.PAUSED})
+_IN_USE_STATES = frozenset({ImportStatus.CHECKING, ImportStatus.RUNNING, ImportStatus.PAUSED})
 """The states in which an import needs its export. A stopped one may need another copy of it."""
 
 
 @operation(name="list_import_files")
-async def list_import_files(here: AsOperator) -> ImportFileList:
+async def list_import_files(scope: OperatorScope) -> ImportFileList:
     """List the exports in the import folder, and the unfinished uploads."""
-    folder = _folder(here)
+    folder = _get_import_folder(scope)
     files = [
         ImportFileObject(
-            name=each.name,
-            size=each.size,
-            received=each.received,
-            complete=not each.upload,
-            changed_at=timestamp(each.changed_at_ms),
+            name=entry.name,
+            size=entry.size,
+            received=entry.received,
+            complete=not entry.upload,
+            changed_at=timestamp(entry.changed_at_ms),
         )
-        for each in await folder.list()
+        for entry in await folder.list()
     ]
     return ImportFileList(
-        folder=folder.path, free_bytes=folder.room_bytes(), cluster=not folder.shared, files=files
+        folder=folder.path,
+        free_bytes=folder.available_bytes(),
+        cluster=not folder.shared,
+        files=files,
     )
 
 
 @operation(name="begin_import_upload")
-async def begin_import_upload(here: AsOperator, body: ImportUploadAsked) -> ImportUploadObject:
+async def begin_import_upload(scope: OperatorScope, body: ImportUploadForm) -> ImportUploadObject:
     """Start the upload of an export, or return how far its earlier upload has come."""
     try:
-        return _upload_object(await _folder(here).begin(body.name, body.size, body.fingerprint))
-    except NoRoom as lack:
-        raise _no_room(lack) from None
+        return _upload_object(
+            await _get_import_folder(scope).begin_upload(body.name, body.size, body.fingerprint)
+        )
+    except UploadSpaceError as error:
+        raise _disk_full_error(error) from None
 
 
 @operation(
-    "PUT", "/console/import-uploads/{upload}", rate=Rate(400, per=10), body_bytes=PIECE_BYTES
+    "PUT", "/console/import-uploads/{upload}", rate=Rate(400, per=10), body_bytes=MAX_CHUNK_BYTES
 )
 async def put_import_piece(
-    here: InConsole, upload: str, body: ImportPiece, query: ImportPieceQuery
+    scope: ConsoleScope, upload: str, body: ImportChunk, query: ImportChunkQuery
 ) -> ImportUploadObject:
     """Add a piece to an upload that an operator has begun in the console.
 
@@ -75,42 +87,44 @@ async def put_import_piece(
     ignored, so repeating a request does no harm. Only the start of an upload needs a proof.
     """
     try:
-        kept = await _folder(here).append(upload, query.offset, body.data, deflated=query.deflated)
-    except NoUpload:
-        raise Refused(UNKNOWN_IMPORT_UPLOAD) from None
-    except NoRoom as lack:
-        raise _no_room(lack) from None
-    except BadPiece:
+        entry = await _get_import_folder(scope).append(
+            upload, query.offset, body.data, deflated=query.deflated
+        )
+    except UnknownUploadError:
+        raise ApiError(UNKNOWN_IMPORT_UPLOAD) from None
+    except UploadSpaceError as error:
+        raise _disk_full_error(error) from None
+    except InvalidChunkError:
         text = "The piece is damaged, or reaches beyond the end of the file."
         raise invalid_form((("data",), "IMPORT_PIECE_INVALID", text)) from None
-    return _upload_object(kept)
+    return _upload_object(entry)
 
 
 @operation(name="delete_import_file")
-async def delete_import_file(here: AsOperator, body: ImportFileNamed) -> None:
+async def delete_import_file(scope: OperatorScope, body: ImportFileRef) -> None:
     """Delete an export from the import folder, or an unfinished upload."""
-    world, folder = here.world, _folder(here)
+    runtime, folder = scope.runtime, _get_import_folder(scope)
     path = PurePath(folder.path, body.name)
-    for run in await world.directory.import_runs():
-        read = PurePath(folder.path, run.path)
-        if run.path and run.state in _READING and read.is_relative_to(path):
-            raise Refused(IMPORT_FILE_IN_USE)
+    for run in await runtime.metadata.list_import_runs():
+        source_path = PurePath(folder.path, run.path)
+        if run.path and run.state in _IN_USE_STATES and source_path.is_relative_to(path):
+            raise ApiError(IMPORT_FILE_IN_USE)
     if "\0" in body.name or not await folder.delete(body.name):
-        raise Refused(UNKNOWN_IMPORT_FILE)
+        raise ApiError(UNKNOWN_IMPORT_FILE)
 
 
-def _folder(here: Scope) -> ImportFolder:
-    folder = here.world.importing.files
+def _get_import_folder(scope: Scope) -> ImportFolder:
+    folder = scope.runtime.imports.files
     if folder is None:
-        raise Refused(UNKNOWN_IMPORT_FILE)
+        raise ApiError(UNKNOWN_IMPORT_FILE)
     return folder
 
 
-def _upload_object(kept: Kept) -> ImportUploadObject:
+def _upload_object(entry: ImportFile) -> ImportUploadObject:
     return ImportUploadObject(
-        upload=kept.upload, name=kept.name, size=kept.size, received=kept.received
+        upload=entry.upload, name=entry.name, size=entry.size, received=entry.received
     )
 
 
-def _no_room(lack: NoRoom) -> Refused:
-    return Refused(NO_ROOM_FOR_UPLOAD, {"missing_bytes": lack.missing_bytes})
+def _disk_full_error(error: UploadSpaceError) -> ApiError:
+    return ApiError(NO_ROOM_FOR_UPLOAD, {"missing_bytes": error.missing_bytes})

@@ -2,28 +2,28 @@
 
 from collections.abc import Collection
 
-from hearth.core.commits import Noun
-from hearth.core.models.desk import FormerName
-from hearth.world.scopes import InGuild
+from hearth.core.commits import Entity
+from hearth.core.moderation.member_records import FormerName
+from hearth.runtime.scopes import GuildScope
 
-MOST_FORMER_NAMES = 25
+MAX_FORMER_NAMES = 25
 """Maximum former names of a person in one guild. The oldest are forgotten."""
 
 
-async def former_names(
-    here: InGuild, user_id: int, before: Collection[str | None], after: Collection[str | None]
-) -> tuple[list[Noun], list[Noun]]:
+async def former_name_rows(
+    scope: GuildScope, user_id: int, before: Collection[str | None], after: Collection[str | None]
+) -> tuple[list[Entity], list[Entity]]:
     """Return the rows to save and to delete for a member whose names change."""
-    given_up = {name for name in before if name and name not in after}
-    if not given_up:
+    dropped = {name for name in before if name and name not in after}
+    if not dropped:
         return [], []
-    guild_id, now = here.guild.id, here.world.wall_ms()
-    save: list[Noun] = [
+    guild_id, now = scope.guild.id, scope.runtime.wall_ms()
+    save: list[Entity] = [
         FormerName(
             guild_id=guild_id, user_id=user_id, name=name, folded=name.casefold(), until_ms=now
         )
-        for name in given_up
+        for name in dropped
     ]
-    known = await here.world.directory.former_names(user_id, guild_id)
-    others = [each for each in known if each.name not in given_up]
-    return save, [*others[MOST_FORMER_NAMES - len(save) :]]
+    known = await scope.runtime.metadata.list_former_names(user_id, guild_id)
+    others = [row for row in known if row.name not in dropped]
+    return save, [*others[MAX_FORMER_NAMES - len(save) :]]

@@ -6,59 +6,54 @@ from typing import Any
 from msgspec import UNSET, Struct
 from msgspec.structs import replace
 
-from hearth.actions.guilds.departing_bots import belongings
+from hearth.actions.guilds.bot_removal import plan_bot_cleanup
 from hearth.actions.guilds.forums import forum_values
-from hearth.actions.messages.assets import PICTURE_BODY_BYTES, set_picture
-from hearth.core.commits import Noun
+from hearth.actions.messages.files.assets import IMAGE_BODY_BYTES, prepare_image_change
+from hearth.core.commits import Entity
+from hearth.core.community.discovery import DISCOVERABLE_FEATURE
 from hearth.core.errors import (
     INVALID_GUILD,
     MAX_GUILDS,
     MISSING_PERMISSIONS,
     UNKNOWN_MEMBER,
-    Refused,
+    ApiError,
     invalid_form,
 )
-from hearth.core.events.guilds import GuildMemberRemove, GuildUpdate
-from hearth.core.limits import Rate
-from hearth.core.models.accounts import ACTIVE
-from hearth.core.models.audit import AuditAction
-from hearth.core.models.channels import Channel, ChannelType, OverwriteType
-from hearth.core.models.discovery import LISTED
-from hearth.core.models.guild_forms import SWITCHES, GuildCreate, GuildPatch
-from hearth.core.models.guilds import (
-    Guild,
-    GuildObject,
-    Snapshot,
-    guild_object,
-)
-from hearth.core.models.members import Member
-from hearth.core.models.roles import Role
-from hearth.core.models.undo import KeptMember
+from hearth.core.guilds.audit_log import AuditAction
+from hearth.core.guilds.channels import Channel, ChannelType, OverwriteType
+from hearth.core.guilds.events import GuildMemberRemove, GuildUpdate
+from hearth.core.guilds.forms import MUTABLE_FEATURES, GuildCreate, GuildPatch
+from hearth.core.guilds.members import Member
+from hearth.core.guilds.models import Guild, GuildObject, Snapshot, guild_object
+from hearth.core.guilds.roles import Role
+from hearth.core.moderation.undo.models import RetainedMember
 from hearth.core.operations import operation
-from hearth.core.patch import Change, changes
-from hearth.core.permissions import ALL, EVERYONE, P
-from hearth.core.wire import Problem
-from hearth.world.scopes import Audit, InGuild, SignedIn
-from hearth.world.upkeep import purge
+from hearth.core.patch import FieldChange, diff_fields
+from hearth.core.permissions import ALL_PERMISSIONS, DEFAULT_PERMISSIONS, P
+from hearth.core.rate_limits import Rate
+from hearth.core.users.auth.models import ACTIVE
+from hearth.core.validation import FormProblem
+from hearth.runtime.maintenance import purge_channels
+from hearth.runtime.scopes import AuditDraft, GuildScope, UserScope
 
-MOST_GUILDS, MOST_GUILDS_OF_BOTS = 100, 10
+MAX_GUILDS_PER_USER, MAX_GUILDS_PER_BOT = 100, 10
 """Maximum number of guilds for people and for bots that create another one."""
 
-SPOKEN = frozenset({ChannelType.GUILD_VOICE, ChannelType.GUILD_STAGE_VOICE})
-WRITTEN = frozenset({ChannelType.GUILD_TEXT, ChannelType.GUILD_ANNOUNCEMENT})
-NAMED: Mapping[str, frozenset[ChannelType]] = {
+VOICE_CHANNEL_TYPES = frozenset({ChannelType.GUILD_VOICE, ChannelType.GUILD_STAGE_VOICE})
+TEXT_CHANNEL_TYPES = frozenset({ChannelType.GUILD_TEXT, ChannelType.GUILD_ANNOUNCEMENT})
+CHANNEL_FIELD_TYPES: Mapping[str, frozenset[ChannelType]] = {
     "afk_channel_id": frozenset({ChannelType.GUILD_VOICE}),
-    "system_channel_id": WRITTEN,
-    "rules_channel_id": WRITTEN,
-    "public_updates_channel_id": WRITTEN,
-    "safety_alerts_channel_id": WRITTEN,
+    "system_channel_id": TEXT_CHANNEL_TYPES,
+    "rules_channel_id": TEXT_CHANNEL_TYPES,
+    "public_updates_channel_id": TEXT_CHANNEL_TYPES,
+    "safety_alerts_channel_id": TEXT_CHANNEL_TYPES,
 }
 """The fields that name a channel, and which types it may have."""
 
-OF_COMMUNITIES = ("rules_channel_id", "public_updates_channel_id")
+COMMUNITY_REQUIRED_FIELDS = ("rules_channel_id", "public_updates_channel_id")
 """Fields that a guild with the feature COMMUNITY needs."""
 
-AUDITED = (
+AUDITED_FIELDS = (
     "name",
     "description",
     "owner_id",
@@ -70,18 +65,18 @@ AUDITED = (
     "system_channel_flags",
     "premium_progress_bar_enabled",
     "features",
-    *NAMED,
+    *CHANNEL_FIELD_TYPES,
 )
 
 
-PICTURES = {
+GUILD_IMAGE_PATHS = {
     "icon": "icons",
     "splash": "splashes",
     "banner": "banners",
     "discovery_splash": "discovery-splashes",
     "home_header": "home-headers",
 }
-"""A guild's pictures by field, and where each is found."""
+"""A guild's images by field, and where each is found."""
 
 
 class GuildQuery(Struct, kw_only=True):
@@ -91,52 +86,54 @@ class GuildQuery(Struct, kw_only=True):
 
 
 @operation("GET", "/guilds/{guild_id}", anywhere=True)
-async def get_guild(here: InGuild, query: GuildQuery) -> GuildObject:
+async def get_guild(scope: GuildScope, query: GuildQuery) -> GuildObject:
     """Return a guild, with member counts if asked."""
-    return guild_object(here.snapshot, with_counts=query.with_counts)
+    return guild_object(scope.snapshot, with_counts=query.with_counts)
 
 
-@operation("PATCH", "/guilds/{guild_id}", commits=True, body_bytes=PICTURE_BODY_BYTES)
-async def update_guild(here: InGuild, body: GuildPatch) -> GuildObject:
+@operation("PATCH", "/guilds/{guild_id}", commits=True, body_bytes=IMAGE_BODY_BYTES)
+async def update_guild(scope: GuildScope, body: GuildPatch) -> GuildObject:
     """Change a guild with MANAGE_GUILD.
 
     Only the owner can change the owner, and only administrators the features COMMUNITY and
     DISCOVERABLE.
     """
-    before = here.guild
+    before = scope.guild
     values = body.values()
     owner_id = before.owner_id if body.owner_id is UNSET else body.owner_id
-    pictured = [name for name in PICTURES if getattr(body, name) is not UNSET]
-    if owner_id == before.owner_id or values or pictured or body.features is not UNSET:
-        here.require(P.MANAGE_GUILD)
+    image_fields = [name for name in GUILD_IMAGE_PATHS if getattr(body, name) is not UNSET]
+    if owner_id == before.owner_id or values or image_fields or body.features is not UNSET:
+        scope.require(P.MANAGE_GUILD)
     if owner_id != before.owner_id:
-        await _may_give_away(here, owner_id)
+        await _validate_ownership_transfer(scope, owner_id)
         values["owner_id"] = owner_id
     if body.features is not UNSET:
-        values["features"] = _features(here, body.features or ())
+        values["features"] = _apply_features(scope, body.features or ())
     after = replace(before, **values)
     if "COMMUNITY" in before.features and "COMMUNITY" not in after.features:
         after = replace(after, rules_channel_id=None, public_updates_channel_id=None)
-    problems = [*_bad_channels(here.snapshot.channels, values), *_lacking(after)]
+    problems = [*_channel_problems(scope.snapshot.channels, values), *_community_problems(after)]
     if problems:
         raise invalid_form(*problems)
-    beside: list[Noun] = []
-    delete: list[Noun] = []
-    for name in pictured:
-        path = f"{PICTURES[name]}/{before.id}"
-        made = await set_picture(here.world, name, getattr(body, name), path, guild_id=before.id)
-        after = replace(after, **{name: made.hash})
-        beside += made.save
-        delete += made.delete
+    store_only: list[Entity] = []
+    delete: list[Entity] = []
+    for name in image_fields:
+        path = f"{GUILD_IMAGE_PATHS[name]}/{before.id}"
+        change = await prepare_image_change(
+            scope.runtime, name, getattr(body, name), path, guild_id=before.id
+        )
+        after = replace(after, **{name: change.hash})
+        store_only += change.save
+        delete += change.delete
     if after != before:
-        await here.commit(
+        await scope.commit(
             save=[after],
             delete=delete,
-            audit=[Audit(AuditAction.GUILD_UPDATE, before.id, _shown(before, after))],
-            tell=[GuildUpdate()],
-            beside=beside,
+            audit=[AuditDraft(AuditAction.GUILD_UPDATE, before.id, _audit_changes(before, after))],
+            events=[GuildUpdate()],
+            store_only=store_only,
         )
-    return guild_object(here.home.snapshot or here.snapshot)
+    return guild_object(scope.aggregate.snapshot or scope.snapshot)
 
 
 @operation(
@@ -145,44 +142,44 @@ async def update_guild(here: InGuild, body: GuildPatch) -> GuildObject:
     commits=True,
     status=201,
     rate=Rate(10, per=3600),
-    body_bytes=PICTURE_BODY_BYTES,
+    body_bytes=IMAGE_BODY_BYTES,
 )
-async def create_my_guild(here: SignedIn, body: GuildCreate) -> GuildObject:
+async def create_my_guild(scope: UserScope, body: GuildCreate) -> GuildObject:
     """Create a guild with the given roles and channels. The caller owns it."""
-    world, me = here.world, here.who.user_id
-    most = MOST_GUILDS_OF_BOTS if here.who.kind == "bot" else MOST_GUILDS
-    if len(await world.directory.guilds_of(me)) >= most:
-        raise Refused(MAX_GUILDS)
-    guild_id = world.make_id()
-    roles, role_ids = _new_roles(here, guild_id, body)
-    channels, channel_ids = _new_channels(here, guild_id, body, role_ids)
+    runtime, caller_id = scope.runtime, scope.caller.user_id
+    limit = MAX_GUILDS_PER_BOT if scope.caller.kind == "bot" else MAX_GUILDS_PER_USER
+    if len(await runtime.metadata.user_guild_ids(caller_id)) >= limit:
+        raise ApiError(MAX_GUILDS)
+    guild_id = runtime.make_id()
+    roles, role_ids = _new_roles(scope, guild_id, body)
+    channels, channel_ids = _new_channels(scope, guild_id, body, role_ids)
     named = {name: getattr(body, name) for name in ("afk_channel_id", "system_channel_id")}
     values: dict[str, Any] = {
         name: channel_ids.get(id, id) for name, id in named.items() if id is not None
     }
     known = {channel.id: channel for channel in channels}
-    problems = _bad_channels(known, values)
+    problems = _channel_problems(known, values)
     if problems:
         raise invalid_form(*problems)
     if not body.channels:
         values["system_channel_id"] = channels[2].id
-    beside: list[Noun] = []
+    store_only: list[Entity] = []
     if body.icon:
-        path = f"{PICTURES['icon']}/{guild_id}"
-        made = await set_picture(world, "icon", body.icon, path, guild_id=guild_id)
-        values["icon"] = made.hash
-        beside = made.save
-    guild = Guild(id=guild_id, owner_id=me, **body.values(), **values)
-    member = Member(guild_id=guild_id, user_id=me, joined_at_ms=world.wall_ms())
-    await world.load_users([me])
-    nouns: list[Noun] = [guild, *roles, *channels, member, *beside]
-    await world.save(nouns, home=guild_id)
+        path = f"{GUILD_IMAGE_PATHS['icon']}/{guild_id}"
+        change = await prepare_image_change(runtime, "icon", body.icon, path, guild_id=guild_id)
+        values["icon"] = change.hash
+        store_only = change.save
+    guild = Guild(id=guild_id, owner_id=caller_id, **body.values(), **values)
+    member = Member(guild_id=guild_id, user_id=caller_id, joined_at_ms=runtime.wall_ms())
+    await runtime.load_users([caller_id])
+    entities: list[Entity] = [guild, *roles, *channels, member, *store_only]
+    await runtime.save(entities, aggregate_id=guild_id)
     return guild_object(
         Snapshot(
             guild=guild,
             channels=known,
             roles={role.id: role for role in roles},
-            members={me: member},
+            members={caller_id: member},
             users={},
             presences={},
         )
@@ -190,85 +187,89 @@ async def create_my_guild(here: SignedIn, body: GuildCreate) -> GuildObject:
 
 
 @operation("DELETE", "/guilds/{guild_id}", commits=True)
-async def delete_guild(here: InGuild) -> None:
+async def delete_guild(scope: GuildScope) -> None:
     """Delete a guild with everything in it. Only its owner can."""
-    await _delete(here)
+    await _delete_guild(scope)
 
 
 @operation("POST", "/guilds/{guild_id}/delete", commits=True)
-async def delete_guild_by_post(here: InGuild) -> None:
+async def delete_guild_by_post(scope: GuildScope) -> None:
     """Delete a guild as delete_guild does. Clients for people use this route."""
-    await _delete(here)
+    await _delete_guild(scope)
 
 
-class Leaving(InGuild):
+class LeaveGuildScope(GuildScope):
     """For all members, also for a capped bot that has lost its access."""
 
-    for_stranded = True
+    allows_stranded_bots = True
 
 
 @operation("DELETE", "/users/@me/guilds/{guild_id}", commits=True)
-async def leave_guild(here: Leaving) -> None:
+async def leave_guild(scope: LeaveGuildScope) -> None:
     """Leave a guild. Its owner cannot."""
-    member = here.member
-    if member is None or member.user_id == here.guild.owner_id:
-        raise Refused(INVALID_GUILD)
-    more = await belongings(here, [member.user_id])
-    tell = [GuildMemberRemove(member), *more.tell]
+    member = scope.member
+    if member is None or member.user_id == scope.guild.owner_id:
+        raise ApiError(INVALID_GUILD)
+    cleanup = await plan_bot_cleanup(scope, [member.user_id])
+    events = [GuildMemberRemove(member), *cleanup.events]
     # After this, no undo of an earlier kick brings the member back.
-    kept = KeptMember(action_id=0, guild_id=member.guild_id, user_id=member.user_id)
-    delete = [member, kept, *more.delete]
-    await here.commit(save=more.save, delete=delete, audit=more.audit, tell=tell)
+    kept = RetainedMember(action_id=0, guild_id=member.guild_id, user_id=member.user_id)
+    delete = [member, kept, *cleanup.delete]
+    await scope.commit(save=cleanup.save, delete=delete, audit=cleanup.audit, events=events)
 
 
-async def _delete(here: InGuild) -> None:
-    guild = here.guild
-    if here.member is not None and here.member.user_id != guild.owner_id:
-        raise Refused(MISSING_PERMISSIONS)
-    here.require_factor(P.ADMINISTRATOR)
-    channels = [*here.snapshot.channels, *await here.world.directory.thread_ids(guild.id)]
-    channels += [each.id for _, each in await here.world.directory.deleted_channels(guild.id)]
+async def _delete_guild(scope: GuildScope) -> None:
+    guild = scope.guild
+    if scope.member is not None and scope.member.user_id != guild.owner_id:
+        raise ApiError(MISSING_PERMISSIONS)
+    scope.require_mfa(P.ADMINISTRATOR)
+    channels = [*scope.snapshot.channels, *await scope.runtime.metadata.thread_ids(guild.id)]
+    channels += [
+        channel.id for _, channel in await scope.runtime.metadata.list_deleted_channels(guild.id)
+    ]
     # SQL deletes everything that belongs to the guild. The messages follow in the background; after
     # a crash, the next start continues.
-    await here.commit(delete=[guild])
-    purge(here.world, channels)
+    await scope.commit(delete=[guild])
+    purge_channels(scope.runtime, channels)
 
 
-async def _may_give_away(here: InGuild, owner_id: int) -> None:
-    if here.member is not None and here.member.user_id != here.guild.owner_id:
-        raise Refused(MISSING_PERMISSIONS)
-    here.require_factor(P.ADMINISTRATOR)
-    if owner_id not in here.snapshot.members:
-        raise Refused(UNKNOWN_MEMBER)
-    if here.home.user(owner_id).bot:
+async def _validate_ownership_transfer(scope: GuildScope, owner_id: int) -> None:
+    if scope.member is not None and scope.member.user_id != scope.guild.owner_id:
+        raise ApiError(MISSING_PERMISSIONS)
+    scope.require_mfa(P.ADMINISTRATOR)
+    if owner_id not in scope.snapshot.members:
+        raise ApiError(UNKNOWN_MEMBER)
+    if scope.aggregate.user(owner_id).bot:
         raise invalid_form((("owner_id",), "USER_IS_BOT", "A bot cannot own a guild."))
-    account = await here.world.directory.account(owner_id)
+    account = await scope.runtime.metadata.account(owner_id)
     if account is not None and account.disabled != ACTIVE:
         text = "This member's account is disabled. Choose another member."
         raise invalid_form((("owner_id",), "USER_IS_DISABLED", text))
 
 
-def _features(here: InGuild, wanted: Any) -> tuple[str, ...]:
+def _apply_features(scope: GuildScope, requested: Any) -> tuple[str, ...]:
     """Return the new features. Members can switch only some of them."""
-    before = here.guild.features
-    asked = {feature for feature in wanted if feature}
-    unknown = sorted(asked - SWITCHES - {*before})
+    before = scope.guild.features
+    enabled = {feature for feature in requested if feature}
+    unknown = sorted(enabled - MUTABLE_FEATURES - {*before})
     if unknown:
-        names = ", ".join(sorted(SWITCHES))
+        names = ", ".join(sorted(MUTABLE_FEATURES))
         text = f"{unknown[0][:100]} cannot be turned on; these can: {names}."
         raise invalid_form((("features",), "BASE_TYPE_CHOICES", text))
-    if (asked ^ {*before}) & {"COMMUNITY", LISTED}:
-        here.require(P.ADMINISTRATOR)
-    if LISTED in asked - {*before} and not here.world.settings.discovery:
+    if (enabled ^ {*before}) & {"COMMUNITY", DISCOVERABLE_FEATURE}:
+        scope.require(P.ADMINISTRATOR)
+    if DISCOVERABLE_FEATURE in enabled - {*before} and not scope.runtime.settings.discovery:
         text = "The operator of this server has turned discovery off."
         raise invalid_form((("features",), "DISCOVERY_DISABLED", text))
-    return tuple(sorted(asked | ({*before} - SWITCHES)))
+    return tuple(sorted(enabled | ({*before} - MUTABLE_FEATURES)))
 
 
-def _bad_channels(channels: Mapping[int, Channel], values: Mapping[str, Any]) -> list[Problem]:
+def _channel_problems(
+    channels: Mapping[int, Channel], values: Mapping[str, Any]
+) -> list[FormProblem]:
     """Return an error for each field with an unknown channel or one of the wrong type."""
-    problems: list[Problem] = []
-    for name, types in NAMED.items():
+    problems: list[FormProblem] = []
+    for name, types in CHANNEL_FIELD_TYPES.items():
         channel_id = values.get(name)
         if channel_id is None:
             continue
@@ -280,54 +281,56 @@ def _bad_channels(channels: Mapping[int, Channel], values: Mapping[str, Any]) ->
     return problems
 
 
-def _lacking(guild: Guild) -> list[Problem]:
+def _community_problems(guild: Guild) -> list[FormProblem]:
     if "COMMUNITY" not in guild.features:
         return []
     text = "A community needs a channel for rules and one for updates."
     return [
         ((name,), "BASE_TYPE_REQUIRED", text)
-        for name in OF_COMMUNITIES
+        for name in COMMUNITY_REQUIRED_FIELDS
         if getattr(guild, name) is None
     ]
 
 
 def _new_roles(
-    here: SignedIn, guild_id: int, body: GuildCreate
+    scope: UserScope, guild_id: int, body: GuildCreate
 ) -> tuple[list[Role], dict[int, int]]:
     """Return the roles of a new guild, and their IDs by placeholder."""
-    wanted = body.roles or []
+    requested = body.roles or []
     ids = {0: guild_id}
     roles: list[Role] = []
-    for position, each in enumerate(wanted):
-        role_id = here.world.make_id() if position else guild_id
-        ids[each.id or 0] = role_id
-        values: dict[str, Any] = each.values()
-        values["permissions"] = values.get("permissions", EVERYONE) & ALL
+    for position, form in enumerate(requested):
+        role_id = scope.runtime.make_id() if position else guild_id
+        ids[form.id or 0] = role_id
+        values: dict[str, Any] = form.values()
+        values["permissions"] = values.get("permissions", DEFAULT_PERMISSIONS) & ALL_PERMISSIONS
         if position == 0:
             kept: dict[str, Any] = {"name": "@everyone", "permissions": values["permissions"]}
             values = kept
         values.setdefault("name", "new role")
         roles.append(Role(id=role_id, guild_id=guild_id, position=position, **values))
     if not roles:
-        everyone = Role(id=guild_id, guild_id=guild_id, name="@everyone", permissions=EVERYONE)
+        everyone = Role(
+            id=guild_id, guild_id=guild_id, name="@everyone", permissions=DEFAULT_PERMISSIONS
+        )
         roles.append(everyone)
     return roles, ids
 
 
 def _new_channels(
-    here: SignedIn, guild_id: int, body: GuildCreate, role_ids: Mapping[int, int]
+    scope: UserScope, guild_id: int, body: GuildCreate, role_ids: Mapping[int, int]
 ) -> tuple[list[Channel], dict[int, int]]:
     """Return the channels of a new guild, and their IDs by placeholder."""
     if not body.channels:
-        return starting_channels(here.world.make_id, guild_id), {}
+        return default_channels(scope.runtime.make_id, guild_id), {}
     ids: dict[int, int] = {}
-    made: list[Channel] = []
-    problems: list[Problem] = []
+    channels: list[Channel] = []
+    problems: list[FormProblem] = []
     categories: set[int] = set()
-    for index, each in enumerate(body.channels):
-        values = each.values()
+    for index, form in enumerate(body.channels):
+        values = form.values()
         kind = values.setdefault("type", ChannelType.GUILD_TEXT)
-        channel_id = here.world.make_id()
+        channel_id = scope.runtime.make_id()
         parent_id = values.get("parent_id")
         if parent_id is not None:
             # A category must come before its channels.
@@ -336,36 +339,42 @@ def _new_channels(
                 problems.append((path, "CHANNEL_PARENT_INVALID", "Category does not exist"))
                 continue
             values["parent_id"] = ids[parent_id]
-        if each.id is not None:
-            ids[each.id] = channel_id
+        if form.id is not None:
+            ids[form.id] = channel_id
             if kind == ChannelType.GUILD_CATEGORY:
-                categories.add(each.id)
+                categories.add(form.id)
         overwrites = values.pop("overwrites", ())
-        kept = [
+        resolved = [
             replace(
-                one, id=role_ids.get(one.id, one.id), allow=one.allow & ALL, deny=one.deny & ALL
+                overwrite,
+                id=role_ids.get(overwrite.id, overwrite.id),
+                allow=overwrite.set_permissions & ALL_PERMISSIONS,
+                deny=overwrite.deny & ALL_PERMISSIONS,
             )
-            for one in overwrites
+            for overwrite in overwrites
         ]
-        allowed = {*role_ids.values(), here.who.user_id}
-        if any(one.id not in allowed for one in kept) or any(
-            one.type == OverwriteType.MEMBER and one.id != here.who.user_id for one in kept
+        allowed = {*role_ids.values(), scope.caller.user_id}
+        if any(overwrite.id not in allowed for overwrite in resolved) or any(
+            overwrite.type == OverwriteType.MEMBER and overwrite.id != scope.caller.user_id
+            for overwrite in resolved
         ):
             path = ("channels", index, "permission_overwrites")
             problems.append((path, "OVERWRITE_INVALID", "Role does not exist."))
             continue
         values.setdefault("position", index)
-        values |= forum_values(here, kind, each)
-        if kind in SPOKEN:
+        values |= forum_values(scope, kind, form)
+        if kind in VOICE_CHANNEL_TYPES:
             values.setdefault("bitrate", 64000)
             values.setdefault("user_limit", 0)
-        made.append(Channel(id=channel_id, guild_id=guild_id, overwrites=tuple(kept), **values))
+        channels.append(
+            Channel(id=channel_id, guild_id=guild_id, overwrites=tuple(resolved), **values)
+        )
     if problems:
         raise invalid_form(*problems)
-    return made, ids
+    return channels, ids
 
 
-def starting_channels(make_id: Any, guild_id: int) -> list[Channel]:
+def default_channels(make_id: Any, guild_id: int) -> list[Channel]:
     """Return the channels of a new guild: text and voice, each in a category."""
     texts = Channel(
         id=make_id(), guild_id=guild_id, type=ChannelType.GUILD_CATEGORY, name="Text Channels"
@@ -396,18 +405,21 @@ def starting_channels(make_id: Any, guild_id: int) -> list[Channel]:
     return [texts, voices, general, lounge]
 
 
-def _shown(before: Guild, after: Guild) -> list[Change]:
-    pictures = [Change(f"{c.key}_hash", c.old, c.new) for c in changes(before, after, [*PICTURES])]
+def _audit_changes(before: Guild, after: Guild) -> list[FieldChange]:
+    images = [
+        FieldChange(f"{c.key}_hash", c.old, c.new)
+        for c in diff_fields(before, after, [*GUILD_IMAGE_PATHS])
+    ]
     return [
         *(
-            Change(c.key, _text(c.key, c.old), _text(c.key, c.new))
-            for c in changes(before, after, AUDITED)
+            FieldChange(c.key, _audit_value(c.key, c.old), _audit_value(c.key, c.new))
+            for c in diff_fields(before, after, AUDITED_FIELDS)
         ),
-        *pictures,
+        *images,
     ]
 
 
-def _text(key: str, value: Any) -> Any:
+def _audit_value(key: str, value: Any) -> Any:
     if key.endswith("_id") and value is not None:
         return str(value)
     return value

@@ -8,25 +8,24 @@ from typing import Any
 from msgspec import UNSET
 from msgspec.structs import replace
 
-from hearth.actions.guilds.departing_bots import belongings
-from hearth.actions.guilds.former_names import former_names
+from hearth.actions.guilds.bot_removal import plan_bot_cleanup
+from hearth.actions.guilds.former_names import former_name_rows
 from hearth.actions.guilds.roles import check_role_change, role_audit
-from hearth.actions.messages.assets import PICTURE_BODY_BYTES, set_picture
 from hearth.actions.messages.automod import screen_profile, screen_texts
-from hearth.actions.voice.voice import Moderated
-from hearth.core.commits import Noun
+from hearth.actions.messages.files.assets import IMAGE_BODY_BYTES, prepare_image_change
+from hearth.actions.voice.states import VoiceModeration
+from hearth.core.commits import Entity
 from hearth.core.errors import (
     CANNOT_TIME_OUT,
     MISSING_ACCESS,
     MISSING_PERMISSIONS,
     UNKNOWN_MEMBER,
-    Refused,
+    ApiError,
     invalid_form,
 )
-from hearth.core.events.guilds import GuildMemberRemove, GuildMemberUpdate
-from hearth.core.limits import Rate
-from hearth.core.models.audit import AuditAction
-from hearth.core.models.members import (
+from hearth.core.guilds.audit_log import AuditAction
+from hearth.core.guilds.events import GuildMemberRemove, GuildMemberUpdate
+from hearth.core.guilds.members import (
     BYPASSES_VERIFICATION,
     MAX_TIMEOUT_MS,
     TIMEOUT_TOO_LONG,
@@ -41,237 +40,247 @@ from hearth.core.models.members import (
     member_object,
 )
 from hearth.core.operations import operation
-from hearth.core.patch import Change, changes
-from hearth.core.permissions import P, outranks, resolve
+from hearth.core.patch import FieldChange, diff_fields
+from hearth.core.permissions import P, outranks, resolve_permissions
+from hearth.core.rate_limits import Rate
+from hearth.core.serialization import timestamp
 from hearth.core.text.words import fold
-from hearth.core.wire import timestamp
-from hearth.world.scopes import Audit, InGuild
+from hearth.runtime.scopes import AuditDraft, GuildScope
 
 MEMBERS_INTENT_FLAGS = 1 << 14 | 1 << 15
 """Application flags. Each of them allows the intent GUILD_MEMBERS."""
 
-SLICE = 2000
+SEARCH_BATCH_SIZE = 2000
 """Number of members that a search reads in one step of the event loop."""
 
 
 @operation("GET", "/guilds/{guild_id}/members/{user_id}", anywhere=True)
-async def get_guild_member(here: InGuild, user_id: int) -> MemberObject:
+async def get_guild_member(scope: GuildScope, user_id: int) -> MemberObject:
     """Return one member."""
-    return member_object(here.member_of(user_id), here.home.user(user_id))
+    return member_object(scope.get_member(user_id), scope.aggregate.user(user_id))
 
 
 @operation("PATCH", "/guilds/{guild_id}/members/{user_id}", commits=True)
-async def update_guild_member(here: InGuild, user_id: int, body: MemberPatch) -> MemberObject:
+async def update_guild_member(scope: GuildScope, user_id: int, body: MemberPatch) -> MemberObject:
     """Change a member of lower rank. Each field needs its own permission."""
-    member = here.member_of(user_id)
+    member = scope.get_member(user_id)
     values: dict[str, Any] = {}
     if body.nick is not UNSET:
-        itself = here.member is not None and here.member.user_id == user_id
-        here.require(P.CHANGE_NICKNAME if itself else P.MANAGE_NICKNAMES)
-        if not itself:
-            _must_outrank(here, member)
+        is_self = scope.member is not None and scope.member.user_id == user_id
+        scope.require(P.CHANGE_NICKNAME if is_self else P.MANAGE_NICKNAMES)
+        if not is_self:
+            _require_higher_rank(scope, member)
         values["nick"] = body.nick or None
-    moderated = Moderated(here, member, body)
+    moderated = VoiceModeration(scope, member, body)
     values.update(moderated.values)
     if body.communication_disabled_until is not UNSET:
-        here.require(P.MODERATE_MEMBERS)
-        values["communication_disabled_until_ms"] = _timeout(here, member, body)
+        scope.require(P.MODERATE_MEMBERS)
+        values["communication_disabled_until_ms"] = _validate_timeout(scope, member, body)
     if body.flags is not UNSET:
-        may_set_flags(here)
+        require_flag_permission(scope)
         # Clients can set only the flag BYPASSES_VERIFICATION.
         values["flags"] = (member.flags & ~4) | ((body.flags or 0) & 4)
         if values["flags"] & BYPASSES_VERIFICATION:
             values["holds"] = member.holds & ~Hold.RULES
-    given, taken = [], []
+    added, removed = [], []
     if body.roles is not UNSET:
-        here.require(P.MANAGE_ROLES)
-        wanted = set(body.roles or ()) - {here.guild.id}
-        unknown = [role_id for role_id in wanted if role_id not in here.snapshot.roles]
+        scope.require(P.MANAGE_ROLES)
+        requested = set(body.roles or ()) - {scope.guild.id}
+        unknown = [role_id for role_id in requested if role_id not in scope.snapshot.roles]
         if unknown:
             raise invalid_form((("roles",), "ROLE_UNKNOWN", f"Unknown role {unknown[0]}."))
-        roles = tuple(sorted(wanted))
-        given, taken = check_role_change(here, member.roles, roles)
+        roles = tuple(sorted(requested))
+        added, removed = check_role_change(scope, member.roles, roles)
         values["roles"] = roles
     after = replace(member, **values)
-    after = await screen_profile(here, after, renamed=after.nick != member.nick)
+    after = await screen_profile(scope, after, renamed=after.nick != member.nick)
     if after != member:
-        audit: list[Audit] = []
-        shown = shown_changes(member, after)
-        if shown:
-            audit.append(Audit(AuditAction.MEMBER_UPDATE, user_id, shown))
-        if given or taken:
-            audit.append(role_audit(member, given, taken))
-        tell = [GuildMemberUpdate(after), *moderated.told()]
-        names, oldest = await former_names(here, user_id, [member.nick], [after.nick])
-        await here.commit(save=[after], delete=oldest, audit=audit, tell=tell, beside=names)
-    await moderated.move(here)
-    return member_object(after, here.home.user(user_id))
+        audit: list[AuditDraft] = []
+        audit_changes = member_audit_changes(member, after)
+        if audit_changes:
+            audit.append(AuditDraft(AuditAction.MEMBER_UPDATE, user_id, audit_changes))
+        if added or removed:
+            audit.append(role_audit(member, added, removed))
+        events = [GuildMemberUpdate(after), *moderated.events()]
+        names, oldest = await former_name_rows(scope, user_id, [member.nick], [after.nick])
+        await scope.commit(
+            save=[after], delete=oldest, audit=audit, events=events, store_only=names
+        )
+    await moderated.move(scope)
+    return member_object(after, scope.aggregate.user(user_id))
 
 
 @operation("DELETE", "/guilds/{guild_id}/members/{user_id}", needs=P.KICK_MEMBERS, commits=True)
-async def delete_guild_member(here: InGuild, user_id: int) -> None:
+async def delete_guild_member(scope: GuildScope, user_id: int) -> None:
     """Remove a member, who can come back with an invite."""
-    member = here.member_of(user_id)
-    _must_outrank(here, member)
-    more = await belongings(here, [user_id])
-    await here.commit(
-        save=more.save,
-        delete=[member, *more.delete],
-        audit=[Audit(AuditAction.MEMBER_KICK, user_id), *more.audit],
-        tell=[GuildMemberRemove(member, kicked=True), *more.tell],
+    member = scope.get_member(user_id)
+    _require_higher_rank(scope, member)
+    cleanup = await plan_bot_cleanup(scope, [user_id])
+    await scope.commit(
+        save=cleanup.save,
+        delete=[member, *cleanup.delete],
+        audit=[AuditDraft(AuditAction.MEMBER_KICK, user_id), *cleanup.audit],
+        events=[GuildMemberRemove(member, kicked=True), *cleanup.events],
     )
 
 
-def may_set_flags(here: InGuild) -> None:
+def require_flag_permission(scope: GuildScope) -> None:
     """Raise 50013 unless the caller may change the flags of members."""
-    if not here.permissions & (P.MANAGE_GUILD | P.MANAGE_ROLES) and not here.may(
+    if not scope.permissions & (P.MANAGE_GUILD | P.MANAGE_ROLES) and not scope.has_permission(
         P.MODERATE_MEMBERS | P.KICK_MEMBERS | P.BAN_MEMBERS
     ):
-        raise Refused(MISSING_PERMISSIONS)
-    here.require_factor(P.MANAGE_GUILD)
+        raise ApiError(MISSING_PERMISSIONS)
+    scope.require_mfa(P.MANAGE_GUILD)
 
 
-def _timeout(here: InGuild, member: Member, body: MemberPatch) -> int | None:
+def _validate_timeout(scope: GuildScope, member: Member, body: MemberPatch) -> int | None:
     until_ms = body.until_ms
-    if until_ms is not None and until_ms > here.world.wall_ms() + MAX_TIMEOUT_MS:
+    if until_ms is not None and until_ms > scope.runtime.wall_ms() + MAX_TIMEOUT_MS:
         raise invalid_form(TIMEOUT_TOO_LONG)
-    permissions = resolve(here.snapshot, member, None, here.world.wall_ms())
+    permissions = resolve_permissions(scope.snapshot, member, None, scope.runtime.wall_ms())
     if until_ms is not None and (
-        permissions & P.ADMINISTRATOR or member.user_id == here.guild.owner_id
+        permissions & P.ADMINISTRATOR or member.user_id == scope.guild.owner_id
     ):
-        raise Refused(CANNOT_TIME_OUT)
-    _must_outrank(here, member)
+        raise ApiError(CANNOT_TIME_OUT)
+    _require_higher_rank(scope, member)
     return until_ms
 
 
-def _must_outrank(here: InGuild, member: Member) -> None:
-    if here.member is not None and not outranks(here.snapshot, here.member, member):
-        raise Refused(MISSING_PERMISSIONS)
+def _require_higher_rank(scope: GuildScope, member: Member) -> None:
+    if scope.member is not None and not outranks(scope.snapshot, scope.member, member):
+        raise ApiError(MISSING_PERMISSIONS)
 
 
-def shown_changes(before: Member, after: Member) -> list[Change]:
+def member_audit_changes(before: Member, after: Member) -> list[FieldChange]:
     """Return the differences between two states of a member for the audit log."""
-    shown = changes(before, after, ("nick", "flags", "mute", "deaf"))
+    audit_changes = diff_fields(before, after, ("nick", "flags", "mute", "deaf"))
     old, new = before.communication_disabled_until_ms, after.communication_disabled_until_ms
-    shown.append(
-        Change(
+    audit_changes.append(
+        FieldChange(
             "communication_disabled_until",
             None if old is None else timestamp(old),
             None if new is None else timestamp(new),
         )
     )
-    return [change for change in shown if change.moved]
+    return [change for change in audit_changes if change.is_changed]
 
 
 @operation("GET", "/users/@me/guilds/{guild_id}/member", oauth="guilds.members.read", anywhere=True)
-async def get_my_guild_member(here: InGuild) -> MemberObject:
+async def get_my_guild_member(scope: GuildScope) -> MemberObject:
     """Return the caller as a member of a guild."""
-    return _myself(here, _me(here))
+    return _render_member(scope, _require_own_member(scope))
 
 
-@operation("PATCH", "/guilds/{guild_id}/members/@me", commits=True, body_bytes=PICTURE_BODY_BYTES)
-async def update_my_guild_member(here: InGuild, body: MyMemberPatch) -> MemberObject:
+@operation("PATCH", "/guilds/{guild_id}/members/@me", commits=True, body_bytes=IMAGE_BODY_BYTES)
+async def update_my_guild_member(scope: GuildScope, body: MyMemberPatch) -> MemberObject:
     """Change the caller's profile in a guild. A new nickname needs CHANGE_NICKNAME."""
     values: dict[str, Any] = {}
     if body.nick is not UNSET:
         values["nick"] = body.nick or None
     if body.bio is not UNSET:
-        await screen_texts(here, None, body.bio, old=[_me(here).bio])
+        await screen_texts(scope, None, body.bio, old=[_require_own_member(scope).bio])
         values["bio"] = body.bio or None
-    beside: list[Noun] = []
-    delete: list[Noun] = []
-    for name, wish in (("avatar", body.avatar), ("banner", body.banner)):
-        if wish is not UNSET:
-            who = {"guild_id": here.guild.id, "user_id": _me(here).user_id}
-            path = f"guilds/{who['guild_id']}/users/{who['user_id']}/{name}s"
-            made = await set_picture(here.world, name, wish, path, **who)
-            values[name] = made.hash
-            beside += made.save
-            delete += made.delete
-    return _myself(here, await _change_myself(here, values, beside, delete))
+    store_only: list[Entity] = []
+    delete: list[Entity] = []
+    for name, data_uri in (("avatar", body.avatar), ("banner", body.banner)):
+        if data_uri is not UNSET:
+            owners = {"guild_id": scope.guild.id, "user_id": _require_own_member(scope).user_id}
+            path = f"guilds/{owners['guild_id']}/users/{owners['user_id']}/{name}s"
+            change = await prepare_image_change(scope.runtime, name, data_uri, path, **owners)
+            values[name] = change.hash
+            store_only += change.save
+            delete += change.delete
+    return _render_member(scope, await _update_own_member(scope, values, store_only, delete))
 
 
 @operation("PATCH", "/guilds/{guild_id}/members/@me/nick", commits=True)
-async def update_my_nick(here: InGuild, body: MyNick) -> MyNick:
+async def update_my_nick(scope: GuildScope, body: MyNick) -> MyNick:
     """Change the caller's nickname. Deprecated by update_my_guild_member."""
     values = {} if body.nick is UNSET else {"nick": body.nick or None}
-    return MyNick(nick=(await _change_myself(here, values)).nick)
+    return MyNick(nick=(await _update_own_member(scope, values)).nick)
 
 
-async def _change_myself(
-    here: InGuild,
+async def _update_own_member(
+    scope: GuildScope,
     values: dict[str, Any],
-    beside: Sequence[Noun] = (),
-    delete: Sequence[Noun] = (),
+    store_only: Sequence[Entity] = (),
+    delete: Sequence[Entity] = (),
 ) -> Member:
-    member = _me(here)
+    member = _require_own_member(scope)
     if "nick" in values:
-        here.require(P.CHANGE_NICKNAME)
+        scope.require(P.CHANGE_NICKNAME)
     after = replace(member, **values)
-    after = await screen_profile(here, after, renamed=after.nick != member.nick)
+    after = await screen_profile(scope, after, renamed=after.nick != member.nick)
     if after != member:
-        shown = shown_changes(member, after)
-        audit = [Audit(AuditAction.MEMBER_UPDATE, member.user_id, shown)] if shown else []
-        tell = [GuildMemberUpdate(after)]
-        names, oldest = await former_names(here, member.user_id, [member.nick], [after.nick])
-        await here.commit(
+        audit_changes = member_audit_changes(member, after)
+        audit = (
+            [AuditDraft(AuditAction.MEMBER_UPDATE, member.user_id, audit_changes)]
+            if audit_changes
+            else []
+        )
+        events = [GuildMemberUpdate(after)]
+        names, oldest = await former_name_rows(scope, member.user_id, [member.nick], [after.nick])
+        await scope.commit(
             save=[after],
             delete=[*delete, *oldest],
             audit=audit,
-            tell=tell,
-            beside=[*beside, *names],
+            events=events,
+            store_only=[*store_only, *names],
         )
     return after
 
 
-def _me(here: InGuild) -> Member:
-    if here.member is None:
-        raise Refused(UNKNOWN_MEMBER)
-    return here.member
+def _require_own_member(scope: GuildScope) -> Member:
+    if scope.member is None:
+        raise ApiError(UNKNOWN_MEMBER)
+    return scope.member
 
 
-def _myself(here: InGuild, member: Member) -> MemberObject:
-    return member_object(member, here.home.user(member.user_id))
+def _render_member(scope: GuildScope, member: Member) -> MemberObject:
+    return member_object(member, scope.aggregate.user(member.user_id))
 
 
 @operation("GET", "/guilds/{guild_id}/members", rate=Rate(10, per=10), anywhere=True)
-async def list_guild_members(here: InGuild, query: MembersQuery) -> list[MemberObject]:
+async def list_guild_members(scope: GuildScope, query: MembersQuery) -> list[MemberObject]:
     """Return members by ID. Bots need the intent GUILD_MEMBERS."""
-    await require_members_intent(here)
+    await require_members_intent(scope)
     after = query.after
-    found = nsmallest(query.limit, (i for i in here.snapshot.members if i > after))
-    return [_myself(here, here.snapshot.members[user_id]) for user_id in found]
+    found = nsmallest(query.limit, (i for i in scope.snapshot.members if i > after))
+    return [_render_member(scope, scope.snapshot.members[user_id]) for user_id in found]
 
 
-async def require_members_intent(here: InGuild) -> None:
+async def require_members_intent(scope: GuildScope) -> None:
     """Raise 50001 for a bot that may not read lists of members."""
-    if here.who.kind == "bot":
-        application = await here.world.directory.application_of(here.who.user_id)
+    if scope.caller.kind == "bot":
+        application = await scope.runtime.metadata.bot_application(scope.caller.user_id)
         if application is None or not application.flags & MEMBERS_INTENT_FLAGS:
-            raise Refused(MISSING_ACCESS)
+            raise ApiError(MISSING_ACCESS)
 
 
 @operation("GET", "/guilds/{guild_id}/members/search", rate=Rate(10, per=10), anywhere=True)
-async def search_guild_members(here: InGuild, query: MemberSearchQuery) -> list[MemberObject]:
+async def search_guild_members(scope: GuildScope, query: MemberSearchQuery) -> list[MemberObject]:
     """Return members whose username, display name or nickname starts with a text."""
-    return [_myself(here, each) for each in await members_named(here, query.query, query.limit)]
+    return [
+        _render_member(scope, member)
+        for member in await find_members_by_prefix(scope, query.query, query.limit)
+    ]
 
 
-async def members_named(here: InGuild, start: str, most: int) -> list[Member]:
-    """Return up to `most` members whose username, display name or nickname starts with `start`.
+async def find_members_by_prefix(scope: GuildScope, prefix: str, limit: int) -> list[Member]:
+    """Return up to `limit` members whose username, display name or nickname starts with `prefix`.
 
     Other work runs in between, because a large guild takes tens of milliseconds.
     """
-    start = fold(start) or start  # An invisible query must not list everybody.
+    prefix = fold(prefix) or prefix  # An invisible query must not list everybody.
     found: list[Member] = []
     # A copy, because members can join and leave meanwhile.
-    for number, member in enumerate(list(here.snapshot.members.values()), 1):
-        user = here.home.user(member.user_id)
+    for number, member in enumerate(list(scope.snapshot.members.values()), 1):
+        user = scope.aggregate.user(member.user_id)
         names = (user.username, user.global_name or "", member.nick or "")
-        if any(fold(name).startswith(start) for name in names):
+        if any(fold(name).startswith(prefix) for name in names):
             found.append(member)
-            if len(found) == most:
+            if len(found) == limit:
                 break
-        if number % SLICE == 0:
+        if number % SEARCH_BATCH_SIZE == 0:
             await asyncio.sleep(0)
     return found

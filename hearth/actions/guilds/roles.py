@@ -6,36 +6,36 @@ from typing import Any
 from msgspec import UNSET
 from msgspec.structs import replace
 
-from hearth.actions.messages.assets import (
-    MOST_ICON_BYTES,
-    PICTURE_BODY_BYTES,
-    PictureChange,
-    set_picture,
-)
 from hearth.actions.messages.automod import screen_profile
-from hearth.core.commits import Noun
+from hearth.actions.messages.files.assets import (
+    IMAGE_BODY_BYTES,
+    MAX_ICON_BYTES,
+    ImageChange,
+    prepare_image_change,
+)
+from hearth.core.commits import Entity
 from hearth.core.errors import (
     INVALID_ROLE,
     MAX_ROLES,
     MISSING_PERMISSIONS,
     UNKNOWN_ROLE,
-    Refused,
-    lacking,
+    ApiError,
+    missing_permissions,
 )
 from hearth.core.events.base import Event
-from hearth.core.events.guilds import (
+from hearth.core.guilds.audit_log import AuditAction
+from hearth.core.guilds.channels import OverwriteType
+from hearth.core.guilds.events import (
     ChannelUpdate,
     GuildMemberUpdate,
     GuildRoleCreate,
     GuildRoleDelete,
     GuildRoleUpdate,
 )
-from hearth.core.models.audit import AuditAction
-from hearth.core.models.channels import OverwriteType
-from hearth.core.models.guilds import Snapshot
-from hearth.core.models.members import Member
-from hearth.core.models.roles import (
-    MOST_ROLES,
+from hearth.core.guilds.members import Member
+from hearth.core.guilds.models import Snapshot
+from hearth.core.guilds.roles import (
+    MAX_GUILD_ROLES,
     Role,
     RoleCreate,
     RoleObject,
@@ -43,11 +43,11 @@ from hearth.core.models.roles import (
     role_object,
 )
 from hearth.core.operations import operation
-from hearth.core.patch import Change, changes
-from hearth.core.permissions import ALL, P, outranks
-from hearth.world.scopes import Audit, InGuild
+from hearth.core.patch import FieldChange, diff_fields
+from hearth.core.permissions import ALL_PERMISSIONS, P, outranks
+from hearth.runtime.scopes import AuditDraft, GuildScope
 
-AUDITED = (
+AUDITED_FIELDS = (
     "name",
     "permissions",
     "position",
@@ -60,15 +60,15 @@ AUDITED = (
 
 
 @operation("GET", "/guilds/{guild_id}/roles", anywhere=True)
-async def list_guild_roles(here: InGuild) -> list[RoleObject]:
+async def list_guild_roles(scope: GuildScope) -> list[RoleObject]:
     """Return the roles of a guild."""
-    return [role_object(role) for role in here.snapshot.roles.values()]
+    return [role_object(role) for role in scope.snapshot.roles.values()]
 
 
 @operation("GET", "/guilds/{guild_id}/roles/{role_id}", anywhere=True)
-async def get_guild_role(here: InGuild, role_id: int) -> RoleObject:
+async def get_guild_role(scope: GuildScope, role_id: int) -> RoleObject:
     """Return one role."""
-    return role_object(here.role(role_id, UNKNOWN_ROLE))
+    return role_object(scope.get_role(role_id, UNKNOWN_ROLE))
 
 
 @operation(
@@ -76,26 +76,26 @@ async def get_guild_role(here: InGuild, role_id: int) -> RoleObject:
     "/guilds/{guild_id}/roles",
     needs=P.MANAGE_ROLES,
     commits=True,
-    body_bytes=PICTURE_BODY_BYTES,
+    body_bytes=IMAGE_BODY_BYTES,
 )
-async def create_guild_role(here: InGuild, body: RoleCreate) -> RoleObject:
+async def create_guild_role(scope: GuildScope, body: RoleCreate) -> RoleObject:
     """Create a role just above @everyone."""
-    if len(here.snapshot.roles) >= MOST_ROLES:
-        raise Refused(MAX_ROLES)
-    guild = here.guild
+    if len(scope.snapshot.roles) >= MAX_GUILD_ROLES:
+        raise ApiError(MAX_ROLES)
+    guild = scope.guild
     values = body.values()
     values.setdefault("name", "new role")
-    values.setdefault("permissions", here.snapshot.roles[guild.id].permissions)
-    values["permissions"] &= ALL
-    _may_give(here, values["permissions"])
-    role = Role(id=here.world.make_id(), guild_id=guild.id, position=1, **values)
-    icon = await _icon(here, role, body)
+    values.setdefault("permissions", scope.snapshot.roles[guild.id].permissions)
+    values["permissions"] &= ALL_PERMISSIONS
+    _require_grantable(scope, values["permissions"])
+    role = Role(id=scope.runtime.make_id(), guild_id=guild.id, position=1, **values)
+    icon = await _prepare_icon(scope, role, body)
     role = replace(role, icon=icon.hash)
-    await here.commit(
+    await scope.commit(
         save=[role],
-        beside=icon.save,
-        audit=[Audit(AuditAction.ROLE_CREATE, role.id, shown_changes(None, role))],
-        tell=[GuildRoleCreate(role)],
+        store_only=icon.save,
+        audit=[AuditDraft(AuditAction.ROLE_CREATE, role.id, role_audit_changes(None, role))],
+        events=[GuildRoleCreate(role)],
     )
     return role_object(role)
 
@@ -105,88 +105,90 @@ async def create_guild_role(here: InGuild, body: RoleCreate) -> RoleObject:
     "/guilds/{guild_id}/roles/{role_id}",
     needs=P.MANAGE_ROLES,
     commits=True,
-    body_bytes=PICTURE_BODY_BYTES,
+    body_bytes=IMAGE_BODY_BYTES,
 )
-async def update_guild_role(here: InGuild, role_id: int, body: RolePatch) -> RoleObject:
+async def update_guild_role(scope: GuildScope, role_id: int, body: RolePatch) -> RoleObject:
     """Change a role below the caller's highest role."""
-    before = here.role(role_id, UNKNOWN_ROLE)
-    may_change(here, before)
+    before = scope.get_role(role_id, UNKNOWN_ROLE)
+    require_role_below_caller(scope, before)
     values = body.values()
-    if role_id == here.guild.id:
+    if role_id == scope.guild.id:
         # Only the permissions of @everyone can change.
         values = {name: value for name, value in values.items() if name == "permissions"}
     if "permissions" in values:
-        values["permissions"] &= ALL
-        _may_give(here, values["permissions"] & ~before.permissions)
+        values["permissions"] &= ALL_PERMISSIONS
+        _require_grantable(scope, values["permissions"] & ~before.permissions)
     after = replace(before, **values)
-    icon = PictureChange(before.icon, [], [])
-    if role_id != here.guild.id:
-        icon = await _icon(here, after, body)
+    icon = ImageChange(before.icon, [], [])
+    if role_id != scope.guild.id:
+        icon = await _prepare_icon(scope, after, body)
         after = replace(after, icon=icon.hash)
     if after != before:
-        await here.commit(
+        await scope.commit(
             save=[after],
             delete=icon.delete,
-            beside=icon.save,
-            audit=[Audit(AuditAction.ROLE_UPDATE, role_id, shown_changes(before, after))],
-            tell=[GuildRoleUpdate(after)],
+            store_only=icon.save,
+            audit=[AuditDraft(AuditAction.ROLE_UPDATE, role_id, role_audit_changes(before, after))],
+            events=[GuildRoleUpdate(after)],
         )
     return role_object(after)
 
 
-async def _icon(here: InGuild, role: Role, body: RolePatch) -> PictureChange:
+async def _prepare_icon(scope: GuildScope, role: Role, body: RolePatch) -> ImageChange:
     """Store the icon that the request contains."""
     if body.icon is UNSET:
-        return PictureChange(role.icon, [], [])
+        return ImageChange(role.icon, [], [])
     path = f"role-icons/{role.id}"
-    return await set_picture(
-        here.world, "icon", body.icon, path, most=MOST_ICON_BYTES, role_id=role.id
+    return await prepare_image_change(
+        scope.runtime, "icon", body.icon, path, max_bytes=MAX_ICON_BYTES, role_id=role.id
     )
 
 
 @operation("DELETE", "/guilds/{guild_id}/roles/{role_id}", needs=P.MANAGE_ROLES, commits=True)
-async def delete_guild_role(here: InGuild, role_id: int) -> None:
+async def delete_guild_role(scope: GuildScope, role_id: int) -> None:
     """Delete a role below the caller's highest role, with its overwrites."""
-    role = here.role(role_id, UNKNOWN_ROLE)
+    role = scope.get_role(role_id, UNKNOWN_ROLE)
     # Earlier versions kept the role of a bot that left.
-    if role_id == here.guild.id or (role.managed and role.bot_id in here.snapshot.members):
-        raise Refused(INVALID_ROLE)
-    may_change(here, role)
-    save, tell = without_roles(here.snapshot, [role_id])
-    await here.commit(
+    if role_id == scope.guild.id or (role.managed and role.bot_id in scope.snapshot.members):
+        raise ApiError(INVALID_ROLE)
+    require_role_below_caller(scope, role)
+    save, events = plan_role_removal(scope.snapshot, [role_id])
+    await scope.commit(
         save=save,
         delete=[role],
-        audit=[Audit(AuditAction.ROLE_DELETE, role_id, shown_changes(role, None))],
-        tell=tell,
+        audit=[AuditDraft(AuditAction.ROLE_DELETE, role_id, role_audit_changes(role, None))],
+        events=events,
     )
 
 
-def without_roles(
+def plan_role_removal(
     snapshot: Snapshot, role_ids: Collection[int], leaving: Collection[int] = ()
-) -> tuple[list[Noun], list[Event]]:
+) -> tuple[list[Entity], list[Event]]:
     """Return the members and channels that change if roles are deleted, and the events.
 
     Members who are `leaving` in the same commit are left out.
     """
-    gone = frozenset(role_ids)
-    save: list[Noun] = []
-    tell: list[Event] = [GuildRoleDelete(role_id) for role_id in role_ids]
+    deleted_ids = frozenset(role_ids)
+    save: list[Entity] = []
+    events: list[Event] = [GuildRoleDelete(role_id) for role_id in role_ids]
     for member in snapshot.members.values():
-        if not gone.isdisjoint(member.roles) and member.user_id not in leaving:
-            after = replace(member, roles=tuple(held for held in member.roles if held not in gone))
+        if not deleted_ids.isdisjoint(member.roles) and member.user_id not in leaving:
+            after = replace(
+                member, roles=tuple(held for held in member.roles if held not in deleted_ids)
+            )
             save.append(after)
-            tell.append(GuildMemberUpdate(after))
+            events.append(GuildMemberUpdate(after))
     for channel in snapshot.channels.values():
-        kept = tuple(
+        remaining = tuple(
             overwrite
             for overwrite in channel.overwrites
-            if overwrite.id not in gone or overwrite.type != OverwriteType.ROLE
+            if overwrite.id not in deleted_ids or overwrite.type != OverwriteType.ROLE
         )
-        if len(kept) != len(channel.overwrites):
-            changed = replace(channel, overwrites=kept)
+        if len(remaining) != len(channel.overwrites):
+            changed = replace(channel, overwrites=remaining)
             save.append(changed)
-            tell.append(ChannelUpdate(changed))
-    return save, tell
+            events.append(ChannelUpdate(changed))
+    return save, events
 
 
 @operation(
@@ -195,12 +197,12 @@ def without_roles(
     needs=P.MANAGE_ROLES,
     commits=True,
 )
-async def add_guild_member_role(here: InGuild, user_id: int, role_id: int) -> None:
+async def add_guild_member_role(scope: GuildScope, user_id: int, role_id: int) -> None:
     """Give a member a role. Nothing changes if the member has it."""
-    member = here.member_of(user_id)
-    role = _assignable(here, role_id)
+    member = scope.get_member(user_id)
+    role = _require_assignable_role(scope, role_id)
     if role_id not in member.roles:
-        await set_roles(here, member, tuple(sorted((*member.roles, role_id))), given=[role])
+        await set_roles(scope, member, tuple(sorted((*member.roles, role_id))), added=[role])
 
 
 @operation(
@@ -209,79 +211,83 @@ async def add_guild_member_role(here: InGuild, user_id: int, role_id: int) -> No
     needs=P.MANAGE_ROLES,
     commits=True,
 )
-async def delete_guild_member_role(here: InGuild, user_id: int, role_id: int) -> None:
+async def delete_guild_member_role(scope: GuildScope, user_id: int, role_id: int) -> None:
     """Take a role from a member. Nothing changes if the member lacks it."""
-    member = here.member_of(user_id)
-    role = _assignable(here, role_id)
+    member = scope.get_member(user_id)
+    role = _require_assignable_role(scope, role_id)
     if role_id in member.roles:
-        left = tuple(held for held in member.roles if held != role_id)
-        await set_roles(here, member, left, taken=[role])
+        remaining = tuple(held for held in member.roles if held != role_id)
+        await set_roles(scope, member, remaining, removed=[role])
 
 
 async def set_roles(
-    here: InGuild,
+    scope: GuildScope,
     member: Member,
     roles: tuple[int, ...],
     *,
-    given: list[Role] | None = None,
-    taken: list[Role] | None = None,
+    added: list[Role] | None = None,
+    removed: list[Role] | None = None,
 ) -> Member:
     """Commit the new roles of a member with an audit entry."""
-    after = await screen_profile(here, replace(member, roles=roles), renamed=False)
-    await here.commit(
+    after = await screen_profile(scope, replace(member, roles=roles), renamed=False)
+    await scope.commit(
         save=[after],
-        audit=[role_audit(member, given or [], taken or [])],
-        tell=[GuildMemberUpdate(after)],
+        audit=[role_audit(member, added or [], removed or [])],
+        events=[GuildMemberUpdate(after)],
     )
     return after
 
 
-def role_audit(member: Member, given: list[Role], taken: list[Role]) -> Audit:
+def role_audit(member: Member, added: list[Role], removed: list[Role]) -> AuditDraft:
     """Return the audit entry for changed roles of a member."""
-    shown: list[Change] = []
-    for key, roles in (("$add", given), ("$remove", taken)):
+    audit_changes: list[FieldChange] = []
+    for key, roles in (("$add", added), ("$remove", removed)):
         if roles:
-            shown.append(Change(key, None, [{"id": str(r.id), "name": r.name} for r in roles]))
-    return Audit(AuditAction.MEMBER_ROLE_UPDATE, member.user_id, shown)
+            audit_changes.append(
+                FieldChange(key, None, [{"id": str(r.id), "name": r.name} for r in roles])
+            )
+    return AuditDraft(AuditAction.MEMBER_ROLE_UPDATE, member.user_id, audit_changes)
 
 
-def _assignable(here: InGuild, role_id: int) -> Role:
+def _require_assignable_role(scope: GuildScope, role_id: int) -> Role:
     """Return a role that the caller may give and take, or raise a refusal."""
-    role = here.role(role_id, UNKNOWN_ROLE)
-    if role_id == here.guild.id or role.managed:
-        raise Refused(INVALID_ROLE)
-    may_change(here, role)
+    role = scope.get_role(role_id, UNKNOWN_ROLE)
+    if role_id == scope.guild.id or role.managed:
+        raise ApiError(INVALID_ROLE)
+    require_role_below_caller(scope, role)
     return role
 
 
 def check_role_change(
-    here: InGuild, before: tuple[int, ...], after: tuple[int, ...]
+    scope: GuildScope, before: tuple[int, ...], after: tuple[int, ...]
 ) -> tuple[list[Role], list[Role]]:
     """Return the roles given and taken; raise a refusal if the caller may not change one."""
-    given = [_assignable(here, role_id) for role_id in after if role_id not in before]
-    taken = [_assignable(here, role_id) for role_id in before if role_id not in after]
-    return given, taken
+    added = [_require_assignable_role(scope, role_id) for role_id in after if role_id not in before]
+    removed = [
+        _require_assignable_role(scope, role_id) for role_id in before if role_id not in after
+    ]
+    return added, removed
 
 
-def may_change(here: InGuild, role: Role) -> None:
+def require_role_below_caller(scope: GuildScope, role: Role) -> None:
     """Raise 50013 unless the caller ranks above the role."""
-    if here.member is not None and not outranks(here.snapshot, here.member, role):
-        raise Refused(MISSING_PERMISSIONS)
+    if scope.member is not None and not outranks(scope.snapshot, scope.member, role):
+        raise ApiError(MISSING_PERMISSIONS)
 
 
-def _may_give(here: InGuild, permissions: int) -> None:
+def _require_grantable(scope: GuildScope, permissions: int) -> None:
     """Raise 50013 if the caller lacks one of the permissions."""
-    if missing := permissions & ~here.permissions:
-        raise lacking(missing)
+    if missing := permissions & ~scope.permissions:
+        raise missing_permissions(missing)
 
 
-def shown_changes(before: Role | None, after: Role | None) -> list[Change]:
+def role_audit_changes(before: Role | None, after: Role | None) -> list[FieldChange]:
     """Return the differences between two states of a role for the audit log."""
     return [
-        Change(c.key, _text(c.key, c.old), _text(c.key, c.new))
-        for c in changes(before, after, AUDITED)
+        FieldChange(c.key, _audit_value(c.key, c.old), _audit_value(c.key, c.new))
+        for c in diff_fields(before, after, AUDITED_FIELDS)
     ]
 
 
-def _text(key: str, value: Any) -> Any:
+def _audit_value(key: str, value: Any) -> Any:
     return str(value) if key == "permissions" and value is not None else value

@@ -1,1 +1,1 @@
-"""Imports of communities, the claims of their authors, and the export of a community."""
+"""Guild imports from Discord, Slack and Hearth, and guild exports."""

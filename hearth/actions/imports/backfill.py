@@ -7,69 +7,71 @@ from contextlib import suppress
 from msgspec.structs import replace
 
 from hearth.actions.imports import convert_messages
-from hearth.actions.imports.structure_rounds import Structure
-from hearth.actions.messages.attachments import rows_of_message
-from hearth.actions.messages.reading import readable
-from hearth.core.imports.fitting import moment
+from hearth.actions.imports.guild_importer import GuildImporter
+from hearth.actions.messages.files.attachments import attachment_rows
+from hearth.actions.messages.render import try_decode_message
+from hearth.core.guilds.channels import Channel
 from hearth.core.imports.foreign import ForeignMessage
 from hearth.core.imports.messages import count_files
-from hearth.core.models.attachments import Attachment
-from hearth.core.models.channels import Channel
-from hearth.core.models.messages import Message, MessageFlag
-from hearth.core.ports.message_log import Entry, Kind, Missing
-from hearth.core.record import encode
-from hearth.world.world import World
+from hearth.core.imports.sanitize import as_timestamp_ms
+from hearth.core.messages.files.attachments import Attachment
+from hearth.core.messages.log import EntryKind, EntryNotFoundError, LogEntry
+from hearth.core.messages.models import Message, MessageFlag
+from hearth.core.messages.record import encode_record
+from hearth.runtime.runtime import Runtime
 
 _REMOVAL_FLAGS = int(MessageFlag.SUPPRESS_EMBEDS | MessageFlag.SOURCE_MESSAGE_DELETED)
 _LAYOUT_FLAGS = int(MessageFlag.IS_VOICE_MESSAGE | MessageFlag.IS_COMPONENTS_V2)
 
 
-def find_incomplete(world: World, channel_id: int, foreign: ForeignMessage) -> Message | None:
+def find_incomplete(runtime: Runtime, channel_id: int, foreign: ForeignMessage) -> Message | None:
     """Return the stored message if the source has more files for it.
 
     A message that was edited since is left alone: its author may have removed the file.
     """
-    offered = count_files(foreign)
-    stored = readable(world.log.get(channel_id, foreign.id)) if offered else None
-    if stored is None or stored.edited_at_ms != moment(foreign.edited_timestamp):
+    source_count = count_files(foreign)
+    stored = try_decode_message(runtime.log.get(channel_id, foreign.id)) if source_count else None
+    if stored is None or stored.edited_at_ms != as_timestamp_ms(foreign.edited_timestamp):
         return None
     if stored.flags & ~foreign.flags & _REMOVAL_FLAGS:
         return None
-    return stored if len(stored.attachments) < offered else None
+    return stored if len(stored.attachments) < source_count else None
 
 
-async def backfill(
-    structure: Structure, channel: Channel, page: Sequence[ForeignMessage]
+async def backfill_files(
+    importer: GuildImporter, channel: Channel, page: Sequence[ForeignMessage]
 ) -> list[Attachment]:
     """Add the missing files to messages that have come over before, and return these files."""
     incomplete = {
         message.id: replace(message, reactions=(), voters={}, pinned=False)
         for message in page
-        if find_incomplete(structure.world, channel.id, message)
+        if find_incomplete(importer.runtime, channel.id, message)
     }
     if not incomplete:
         return []
-    converted = await convert_messages.messages(
-        structure.converter, channel, list(incomplete.values()), structure.authors.of
+    converted = await convert_messages.convert_page(
+        importer.converter, channel, list(incomplete.values()), importer.authors.resolve
     )
     added: list[Attachment] = []
-    async with structure.authors.writing(converted.messages) as messages:
+    async with importer.authors.apply_claims(converted.messages) as messages:
         for message in messages:
-            added += await _update(structure, incomplete[message.id], message)
+            added += await _update(importer, incomplete[message.id], message)
     return added
 
 
-async def _update(structure: Structure, foreign: ForeignMessage, new: Message) -> list[Attachment]:
-    world, home = structure.world, await structure.home()
-    stored = find_incomplete(world, new.channel_id, foreign)
+async def _update(
+    importer: GuildImporter, foreign: ForeignMessage, new: Message
+) -> list[Attachment]:
+    runtime, aggregate = importer.runtime, await importer.get_aggregate()
+    stored = find_incomplete(runtime, new.channel_id, foreign)
     if stored is None or not _filenames(stored) < _filenames(new):
         return []
     old_ids = {file.id for file in stored.attachments}
     added = [file for file in new.attachments if file.id not in old_ids]
-    rows = rows_of_message(new.id, new.channel_id, stored.author_id, tuple(added))
-    await world.write(rows)
+    rows = attachment_rows(new.id, new.channel_id, stored.author_id, tuple(added))
+    await runtime.write(rows)
     # Read again and write in the same step, so that no edit or deletion is undone.
-    if stored := find_incomplete(world, new.channel_id, foreign):
+    if stored := find_incomplete(runtime, new.channel_id, foreign):
         updated = replace(
             stored,
             content=new.content,
@@ -81,10 +83,13 @@ async def _update(structure: Structure, foreign: ForeignMessage, new: Message) -
             embeds=new.embeds,
             components=new.components,
         )
-        with suppress(Missing):
-            await world.post(home, Entry(Kind.UPDATE, new.channel_id, new.id, encode(updated)))
+        with suppress(EntryNotFoundError):
+            await runtime.append(
+                aggregate,
+                LogEntry(EntryKind.UPDATE, new.channel_id, new.id, encode_record(updated)),
+            )
             return added
-    await world.write([], rows)
+    await runtime.write([], rows)
     return []
 
 

@@ -8,42 +8,42 @@ import msgspec
 from msgspec import Struct
 
 from hearth import __version__
-from hearth.actions.messages.reading import all_readable
-from hearth.core.errors import UNKNOWN_GUILD, Refused
+from hearth.actions.messages.render import decode_messages
+from hearth.core.errors import UNKNOWN_GUILD, ApiError
+from hearth.core.guilds.channels import TEXT_CHANNELS
+from hearth.core.guilds.models import Snapshot
 from hearth.core.ids import MAX_ID
 from hearth.core.imports import export_format as names
-from hearth.core.imports.export_format import Manifest, written
-from hearth.core.imports.exported import (
-    Describer,
+from hearth.core.imports.export_format import GuildExportManifest, to_export_json
+from hearth.core.imports.export_serializers import (
     Marks,
-    exported_guild,
-    exported_thread,
-    pictures_of_guild,
-    pictures_of_message,
-    users_of,
+    MessageExporter,
+    guild_image_paths,
+    message_image_paths,
+    message_user_ids,
+    serialize_guild,
+    serialize_thread,
 )
 from hearth.core.imports.foreign import ForeignBan, ForeignMember, ForeignUser
-from hearth.core.models.attachments import Attachment
-from hearth.core.models.channels import TEXT_CHANNELS
-from hearth.core.models.exports import Progress
-from hearth.core.models.guilds import Snapshot
-from hearth.core.models.messages import Message
-from hearth.core.models.users import user_object
+from hearth.core.messages.files.attachments import Attachment
+from hearth.core.messages.files.blobs import BlobNotFoundError
+from hearth.core.messages.log import MessageMarks
+from hearth.core.messages.models import Message
 from hearth.core.operations import OPERATIONS, SYSTEM
-from hearth.core.ports.blobs import NoBlob
-from hearth.core.ports.message_log import Attached
-from hearth.core.wire import decode_query, encode, timestamp
-from hearth.edge.archive import Archive
-from hearth.world.gate import call
-from hearth.world.world import World
+from hearth.core.operator.exports import ExportProgress
+from hearth.core.serialization import decode_query, encode, timestamp
+from hearth.core.users.models import user_object
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.runtime import Runtime
+from hearth.util.zip_writer import ZipWriter
 
-PAGE = 100
+PAGE_SIZE = 100
 """Messages, threads, members or bans that are described between two turns of the event loop."""
 
-MOST_REMEMBERED = 50_000
-"""Maximum users, and maximum pictures, whose descriptions stay in memory."""
+MAX_CACHE_SIZE = 50_000
+"""Maximum users, and maximum images, whose descriptions stay in memory."""
 
-SETTINGS = {
+SETTINGS_OPERATIONS = {
     "automod_rules": "list_auto_moderation_rules",
     "welcome_screen": "get_guild_welcome_screen",
     "onboarding": "get_guilds_onboarding",
@@ -52,79 +52,88 @@ SETTINGS = {
 }
 """The operations whose replies are kept for reference, by the name of their file."""
 
-_ENDING = re.compile(r"\.[a-z0-9]{1,8}\Z")
+_EXTENSION = re.compile(r"\.[a-z0-9]{1,8}\Z")
 
 
-async def write_guild(world: World, guild_id: int, path: Path, progress: Progress) -> None:
-    """Write the zip file. Raises OSError, `StorageFull` and `Refused`, and leaves nothing then."""
-    async with Archive(path, reserve_bytes=world.settings.reserve_bytes) as archive:
-        await _Writer(world, guild_id, archive, progress).write()
+async def write_guild_export(
+    runtime: Runtime, guild_id: int, path: Path, progress: ExportProgress
+) -> None:
+    """Write the zip file.
+
+    Raises OSError, `StorageFullError` and `ApiError`, and leaves nothing then.
+    """
+    async with ZipWriter(path, reserve_bytes=runtime.settings.reserve_bytes) as archive:
+        await _ExportWriter(runtime, guild_id, archive, progress).write()
 
 
-def _indented(value: object) -> bytes:
+def _pretty_json(value: object) -> bytes:
     return msgspec.json.format(encode(value), indent=2) + b"\n"
 
 
-class _Writer:
-    def __init__(self, world: World, guild_id: int, archive: Archive, progress: Progress) -> None:
-        self._world, self._guild_id = world, guild_id
+class _ExportWriter:
+    def __init__(
+        self, runtime: Runtime, guild_id: int, archive: ZipWriter, progress: ExportProgress
+    ) -> None:
+        self._runtime, self._guild_id = runtime, guild_id
         self._archive, self._progress = archive, progress
         self._users: dict[int, ForeignUser] = {}
-        self._pictures: dict[str, str | None] = {}
+        self._images: dict[str, str | None] = {}
         self._files: dict[str, bytes] = {}
         """The blobs that the export names, by the name of their file."""
 
     async def write(self) -> None:
-        world, archive = self._world, self._archive
-        manifest = Manifest(
+        runtime, archive = self._runtime, self._archive
+        manifest = GuildExportManifest(
             format=names.FORMAT,
             version=names.VERSION,
-            exported_at=timestamp(world.wall_ms()),
+            exported_at=timestamp(runtime.wall_ms()),
             program=f"Hearth {__version__}",
         )
-        await archive.write(names.MANIFEST, _indented(manifest))
-        snapshot = await self._snapshot()
-        await self._find_pictures(pictures_of_guild(snapshot))
-        guild = exported_guild(snapshot, self._pictures)
-        await archive.write(names.GUILD, _indented(written(guild)))
-        await self._settings()
-        await self._members(snapshot)
-        await self._bans()
+        await archive.write(names.MANIFEST, _pretty_json(manifest))
+        snapshot = await self._get_snapshot()
+        await self._load_images(guild_image_paths(snapshot))
+        guild = serialize_guild(snapshot, self._images)
+        await archive.write(names.GUILD, _pretty_json(to_export_json(guild)))
+        await self._write_settings()
+        await self._write_members(snapshot)
+        await self._write_bans()
         channels = [id for id, each in snapshot.channels.items() if each.type in TEXT_CHANNELS]
-        channels += await self._threads(snapshot)
+        channels += await self._write_threads(snapshot)
         for channel_id in channels:
-            self._progress.all_messages += await world.log.count_after(channel_id, 0, MAX_ID)
+            self._progress.all_messages += await runtime.log.count_after(channel_id, 0, MAX_ID)
         for channel_id in channels:
-            await self._messages(channel_id)
+            await self._write_messages(channel_id)
         await self._write_files()
 
-    async def _snapshot(self) -> Snapshot:
-        snapshot = (await self._world.home(self._guild_id)).snapshot
+    async def _get_snapshot(self) -> Snapshot:
+        snapshot = (await self._runtime.load_aggregate(self._guild_id)).snapshot
         if snapshot is None:
-            raise Refused(UNKNOWN_GUILD)
+            raise ApiError(UNKNOWN_GUILD)
         return snapshot
 
-    async def _lines(self, name: str, values: Sequence[Struct]) -> None:
-        lines = b"".join(encode(written(each)) + b"\n" for each in values)
+    async def _write_lines(self, name: str, values: Sequence[Struct]) -> None:
+        lines = b"".join(encode(to_export_json(value)) + b"\n" for value in values)
         await self._archive.write(name, lines)
-        await self._world.calls.let_pass()
+        await self._runtime.load.wait_for_idle()
 
-    async def _settings(self) -> None:
-        for name, operation in SETTINGS.items():
-            asked = OPERATIONS[operation]
-            query = asked.query and decode_query(asked.query, {})
-            reply = await call(
-                self._world, asked, SYSTEM, {"guild_id": self._guild_id}, None, query
+    async def _write_settings(self) -> None:
+        for name, operation in SETTINGS_OPERATIONS.items():
+            handler = OPERATIONS[operation]
+            query = handler.query and decode_query(handler.query, {})
+            response = await dispatch(
+                self._runtime, handler, SYSTEM, {"guild_id": self._guild_id}, None, query
             )
-            if reply.value:
-                await self._archive.write(f"{names.SETTINGS}{name}.json", _indented(reply.value))
+            if response.value:
+                await self._archive.write(
+                    f"{names.SETTINGS}{name}.json", _pretty_json(response.value)
+                )
 
-    async def _members(self, snapshot: Snapshot) -> None:
+    async def _write_members(self, snapshot: Snapshot) -> None:
         members = list(snapshot.members.values())
-        for start in range(0, len(members), PAGE):
-            page = members[start : start + PAGE]
-            await self._find_users(each.user_id for each in page)
-            told = [
+        for start in range(0, len(members), PAGE_SIZE):
+            page = members[start : start + PAGE_SIZE]
+            await self._load_users(each.user_id for each in page)
+            records = [
                 ForeignMember(
                     user=self._users[each.user_id],
                     nick=each.nick,
@@ -133,89 +142,97 @@ class _Writer:
                 )
                 for each in page
             ]
-            await self._lines(names.MEMBERS, told)
+            await self._write_lines(names.MEMBERS, records)
 
-    async def _bans(self) -> None:
+    async def _write_bans(self) -> None:
         await self._archive.write(names.BANS, b"")
         after = 0
-        while page := await self._world.directory.bans(self._guild_id, PAGE, after=after):
-            await self._find_users(each.user_id for each in page)
-            told = [ForeignBan(user=self._users[each.user_id], reason=each.reason) for each in page]
-            await self._lines(names.BANS, told)
+        while page := await self._runtime.metadata.bans(self._guild_id, PAGE_SIZE, after=after):
+            await self._load_users(each.user_id for each in page)
+            records = [
+                ForeignBan(user=self._users[each.user_id], reason=each.reason) for each in page
+            ]
+            await self._write_lines(names.BANS, records)
             after = page[-1].user_id
 
-    async def _threads(self, snapshot: Snapshot) -> list[int]:
+    async def _write_threads(self, snapshot: Snapshot) -> list[int]:
         """Write the threads of the exported channels, and return their IDs."""
         await self._archive.write(names.THREADS, b"")
-        ids, kept = await self._world.directory.thread_ids(self._guild_id), list[int]()
-        for start in range(0, len(ids), PAGE):
-            page = await self._world.directory.threads(self._guild_id, ids[start : start + PAGE])
-            page = [each for each in page if each.channel.parent_id in snapshot.channels]
-            await self._lines(names.THREADS, [exported_thread(each) for each in page])
-            kept += [each.channel.id for each in page]
-        return kept
-
-    async def _messages(self, channel_id: int) -> None:
-        log, name, after = self._world.log, names.messages_file(channel_id), 0
-        await self._archive.write(name, b"")
-        while page := all_readable((await log.page(channel_id, PAGE, after=after))[::-1]):
-            attached = await log.attached(channel_id, [each.id for each in page], 0, cold=True)
-            marks = {m.id: await self._marks(m, attached[m.id]) for m in page if m.id in attached}
-            marking = [id for each in marks.values() for _, ids in each for id in ids]
-            await self._find_users([*marking, *(id for each in page for id in users_of(each))])
-            await self._find_pictures(
-                path for each in page for path in pictures_of_message(each, marks.get(each.id, ()))
+        ids, exported_ids = await self._runtime.metadata.thread_ids(self._guild_id), list[int]()
+        for start in range(0, len(ids), PAGE_SIZE):
+            page = await self._runtime.metadata.threads(
+                self._guild_id, ids[start : start + PAGE_SIZE]
             )
-            emojis = (await self._snapshot()).emojis
-            describer = Describer(
-                users=self._users, pictures=self._pictures, emojis=emojis, file=self._attachment
+            page = [each for each in page if each.channel.parent_id in snapshot.channels]
+            await self._write_lines(names.THREADS, [serialize_thread(each) for each in page])
+            exported_ids += [each.channel.id for each in page]
+        return exported_ids
+
+    async def _write_messages(self, channel_id: int) -> None:
+        log, name, after = self._runtime.log, names.messages_file(channel_id), 0
+        await self._archive.write(name, b"")
+        while page := decode_messages((await log.page(channel_id, PAGE_SIZE, after=after))[::-1]):
+            attached = await log.load_marks(channel_id, [each.id for each in page], 0, cold=True)
+            marks = {
+                m.id: await self._load_marks(m, attached[m.id]) for m in page if m.id in attached
+            }
+            marking = [id for mark in marks.values() for _, ids in mark for id in ids]
+            await self._load_users(
+                [*marking, *(id for each in page for id in message_user_ids(each))]
+            )
+            await self._load_images(
+                path for each in page for path in message_image_paths(each, marks.get(each.id, ()))
+            )
+            emojis = (await self._get_snapshot()).emojis
+            exporter = MessageExporter(
+                users=self._users, images=self._images, emojis=emojis, file=self._add_attachment
             )
             pinned = {id: each.pinned_at_ms for id, each in attached.items()}
-            told = [describer.message(m, marks.get(m.id, ()), pinned.get(m.id)) for m in page]
-            await self._lines(name, told)
+            records = [exporter.serialize(m, marks.get(m.id, ()), pinned.get(m.id)) for m in page]
+            await self._write_lines(name, records)
             self._progress.messages += len(page)
             after = page[-1].id
 
-    async def _marks(self, message: Message, attached: Attached) -> Marks:
-        marked = self._world.log.marked
+    async def _load_marks(self, message: Message, attached: MessageMarks) -> Marks:
+        marked = self._runtime.log.mark_users
         return [
-            (each, await marked(message.channel_id, message.id, each.name, 0, each.count))
-            for each in attached.tallies
+            (tally, await marked(message.channel_id, message.id, tally.name, 0, tally.count))
+            for tally in attached.tallies
         ]
 
     # People and files
 
-    async def _find_users(self, ids: Iterable[int]) -> None:
-        if len(self._users) > MOST_REMEMBERED:
+    async def _load_users(self, ids: Iterable[int]) -> None:
+        if len(self._users) > MAX_CACHE_SIZE:
             self._users.clear()
-        if len(self._pictures) > MOST_REMEMBERED:
-            self._pictures.clear()
-        wanted = set(ids) - self._users.keys()
-        self._users |= {id: ForeignUser(id=id) for id in wanted}
-        for user in await self._world.directory.users(wanted) if wanted else ():
+        if len(self._images) > MAX_CACHE_SIZE:
+            self._images.clear()
+        missing = set(ids) - self._users.keys()
+        self._users |= {id: ForeignUser(id=id) for id in missing}
+        for user in await self._runtime.metadata.users(missing) if missing else ():
             path = f"avatars/{user.id}"
-            await self._find_pictures([path] if user.avatar else [])
+            await self._load_images([path] if user.avatar else [])
             self._users[user.id] = ForeignUser(
                 id=user.id,
                 username=user_object(user).username,
                 global_name=user.global_name,
                 bot=user.bot,
-                avatar_url=self._pictures.get(path),
+                avatar_url=self._images.get(path),
             )
 
-    async def _find_pictures(self, paths: Iterable[str]) -> None:
+    async def _load_images(self, paths: Iterable[str]) -> None:
         for path in paths:
-            if path not in self._pictures:
-                asset = await self._world.directory.asset(path)
-                self._pictures[path] = asset and self._file(asset.blob, f".{asset.type}")
+            if path not in self._images:
+                asset = await self._runtime.metadata.asset(path)
+                self._images[path] = asset and self._add_file(asset.blob, f".{asset.type}")
 
-    def _attachment(self, file: Attachment) -> str:
-        return self._file(file.blob, file.filename)
+    def _add_attachment(self, file: Attachment) -> str:
+        return self._add_file(file.blob, file.filename)
 
-    def _file(self, blob: bytes, filename: str) -> str:
+    def _add_file(self, blob: bytes, filename: str) -> str:
         """Return the name of a blob in the export, and note that it has to be written."""
-        ending = _ENDING.search(filename.lower())
-        name = f"{names.FILES}{blob.hex()}{ending[0] if ending else ''}"
+        extension = _EXTENSION.search(filename.lower())
+        name = f"{names.FILES}{blob.hex()}{extension[0] if extension else ''}"
         self._files[name] = blob
         return name
 
@@ -224,12 +241,12 @@ class _Writer:
         missing: list[str] = []
         for name, blob in self._files.items():
             try:
-                async for piece in self._world.blobs.read(blob):
-                    await self._archive.write(name, piece, packed=False)
-                await self._archive.write(name, b"", packed=False)  # A file can be empty.
+                async for chunk in self._runtime.blobs.read(blob):
+                    await self._archive.write(name, chunk, compress=False)
+                await self._archive.write(name, b"", compress=False)  # A file can be empty.
                 self._progress.files += 1
-            except NoBlob:
+            except BlobNotFoundError:
                 missing.append(name)
-            await self._snapshot()  # The export of a deleted guild ends.
+            await self._get_snapshot()  # The export of a deleted guild ends.
         if missing:
             await self._archive.write(names.MISSING, "\n".join([*missing, ""]).encode())

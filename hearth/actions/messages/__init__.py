@@ -1,1 +1,1 @@
-"""Operations on messages, files, reactions, pins, emojis and stickers."""
+"""Operations on messages and everything that is attached to them."""

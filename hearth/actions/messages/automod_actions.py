@@ -8,40 +8,40 @@ import msgspec
 from msgspec import Struct
 from msgspec.structs import replace
 
-from hearth.core.audit_access import locate
-from hearth.core.automod.rules import Catch
-from hearth.core.automod.spam import THRESHOLD, score
-from hearth.core.errors import UNAUTHORIZED, Refused
-from hearth.core.events.automod import (
+from hearth.core.errors import UNAUTHORIZED, ApiError
+from hearth.core.guilds.audit_log import AuditAction, AuditEntry
+from hearth.core.guilds.audit_log_access import with_entry_channel
+from hearth.core.guilds.channels import Channel, ChannelType
+from hearth.core.guilds.events import AuditLogEntryCreate, GuildMemberUpdate
+from hearth.core.guilds.members import Member
+from hearth.core.messages.events import MessageCreate
+from hearth.core.messages.log import EntryKind, LogEntry
+from hearth.core.messages.models import Message, MessageType
+from hearth.core.messages.record import encode_record
+from hearth.core.moderation.automod.models import ActionType, AutomodRule, RuleAction, Trigger
+from hearth.core.moderation.automod.rules import Violation
+from hearth.core.moderation.automod.spam import SPAM_THRESHOLD, spam_score
+from hearth.core.moderation.events import (
     ActionExecuted,
-    Execution,
+    AutomodExecution,
     ProfileActionExecuted,
     ReportsUpdate,
 )
-from hearth.core.events.guilds import AuditLogEntryCreate, GuildMemberUpdate
-from hearth.core.events.messages import MessageCreate
-from hearth.core.models.audit import AuditAction, AuditEntry
-from hearth.core.models.automod import ActionType, AutomodRule, RuleAction, Trigger
-from hearth.core.models.channels import Channel, ChannelType
-from hearth.core.models.members import Member
-from hearth.core.models.messages import Message, MessageType
-from hearth.core.models.reports import AUTOMOD_FAULT, Report
+from hearth.core.moderation.reports.models import AUTOMOD_FAULT, Report
 from hearth.core.operations import OPERATIONS, SYSTEM, operation
-from hearth.core.patch import Change
-from hearth.core.permissions import P, has_message_access, resolve
-from hearth.core.ports.message_log import Entry, Kind
-from hearth.core.record import encode
+from hearth.core.patch import FieldChange
+from hearth.core.permissions import P, has_message_access, resolve_permissions
+from hearth.core.serialization import timestamp
 from hearth.core.text.unicode import truncate
-from hearth.core.wire import timestamp
-from hearth.world.gate import call
-from hearth.world.scopes import InGuild
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.scopes import GuildScope
 
 logger = logging.getLogger(__name__)
 
-FAULT_PAUSE_S = 24 * 3600
+ERROR_REPORT_INTERVAL_S = 24 * 3600
 """Seconds between two reports about faults of the same rule."""
 
-_AUDITED = {
+_AUDIT_ACTIONS = {
     ActionType.BLOCK_MESSAGE: AuditAction.AUTO_MODERATION_BLOCK_MESSAGE,
     ActionType.SEND_ALERT: AuditAction.AUTO_MODERATION_FLAG_TO_CHANNEL,
     ActionType.TIMEOUT: AuditAction.AUTO_MODERATION_USER_COMMUNICATION_DISABLED,
@@ -49,7 +49,7 @@ _AUDITED = {
 }
 
 
-class Place(Struct, frozen=True, gc=False):
+class ViolationLocation(Struct, frozen=True, gc=False):
     """The place of a caught text. Titles and blocked messages have no `message_id`."""
 
     channel: Channel | None
@@ -63,12 +63,12 @@ class Place(Struct, frozen=True, gc=False):
         return self.channel and self.channel.id
 
     @property
-    def secret(self) -> bool:
+    def is_private(self) -> bool:
         """Whether only the members of a private thread may know the place."""
         return self.channel is not None and self.channel.type == ChannelType.PRIVATE_THREAD
 
 
-class Timeout(Struct):
+class AutomodTimeout(Struct):
     """A timeout by a rule, with the options of its audit entry."""
 
     user_id: int
@@ -76,104 +76,118 @@ class Timeout(Struct):
     options: dict[str, str]
 
 
-async def act(here: InGuild, user_id: int, caught: Sequence[Catch], place: Place | None) -> None:
-    """Take all actions of the rules that caught a user's text, or without `place` their name."""
-    for catch in caught:
-        for action in catch.rule.actions:
-            try:
-                await _take(here, user_id, catch, action, place)
-            except Exception as error:  # noqa: BLE001 - the other actions still count
-                await report_fault(here, catch.rule, error)
-
-
-async def _take(
-    here: InGuild, user_id: int, catch: Catch, action: RuleAction, place: Place | None
+async def execute_actions(
+    scope: GuildScope,
+    user_id: int,
+    violations: Sequence[Violation],
+    location: ViolationLocation | None,
 ) -> None:
-    rule, alert_id = catch.rule, None
+    """Take all actions of the rules that caught a user's text, or without `location` their name."""
+    for violation in violations:
+        for action in violation.rule.actions:
+            try:
+                await _execute_action(scope, user_id, violation, action, location)
+            except Exception as error:  # noqa: BLE001 - the other actions still count
+                await report_rule_error(scope, violation.rule, error)
+
+
+async def _execute_action(
+    scope: GuildScope,
+    user_id: int,
+    violation: Violation,
+    action: RuleAction,
+    location: ViolationLocation | None,
+) -> None:
+    rule, alert_id = violation.rule, None
     options = {
         "auto_moderation_rule_name": rule.name,
         "auto_moderation_rule_trigger_type": str(rule.trigger_type),
     }
-    if place is not None and place.channel_id and not place.secret:
-        options["channel_id"] = str(place.channel_id)
+    if location is not None and location.channel_id and not location.is_private:
+        options["channel_id"] = str(location.channel_id)
     if action.type == ActionType.SEND_ALERT:
-        alert_id = await _alert(here, user_id, catch, action, place)
+        alert_id = await _post_alert(scope, user_id, violation, action, location)
     if action.type == ActionType.TIMEOUT:
-        await _time_out(here, rule, Timeout(user_id, action.duration_s, options))
+        await _time_out(scope, rule, AutomodTimeout(user_id, action.duration_s, options))
     else:
-        entry = _entry(here, user_id, ActionType(action.type), options)
-        await here.world.write([entry])
-        here.tell([AuditLogEntryCreate(entry)])
-    done = Execution(
+        entry = _audit_entry(scope, user_id, ActionType(action.type), options)
+        await scope.runtime.write([entry])
+        scope.publish([AuditLogEntryCreate(entry)])
+    execution = AutomodExecution(
         rule_id=rule.id,
         trigger_type=rule.trigger_type,
         action=action,
         user_id=user_id,
-        channel_id=None if place is None else place.channel_id,
-        message_id=None if place is None else place.message_id,
+        channel_id=None if location is None else location.channel_id,
+        message_id=None if location is None else location.message_id,
         alert_id=alert_id,
-        content=catch.text,
-        keyword=catch.match.keyword,
-        matched_content=catch.match.content,
+        content=violation.text,
+        keyword=violation.match.keyword,
+        matched_content=violation.match.content,
     )
-    if place is None or place.channel_id is None:
-        here.tell([ProfileActionExecuted(done)])
-    elif not place.secret or here.snapshot.channel(place.channel_id) is not None:
-        here.tell([ActionExecuted(done)])
+    if location is None or location.channel_id is None:
+        scope.publish([ProfileActionExecuted(execution)])
+    elif not location.is_private or scope.snapshot.channel(location.channel_id) is not None:
+        scope.publish([ActionExecuted(execution)])
 
 
-def _entry(
-    here: InGuild,
+def _audit_entry(
+    scope: GuildScope,
     user_id: int,
     kind: ActionType,
     options: dict[str, str],
-    change: Change | None = None,
+    change: FieldChange | None = None,
 ) -> AuditEntry:
     """Return the audit entry of an action. As on Discord, the caught user is its actor too."""
     entry = AuditEntry(
-        id=here.world.make_id(),
-        guild_id=here.guild.id,
+        id=scope.runtime.make_id(),
+        guild_id=scope.guild.id,
         user_id=user_id,
-        action_type=_AUDITED[kind],
+        action_type=_AUDIT_ACTIONS[kind],
         target_id=user_id,
-        changes=None if change is None else msgspec.json.encode([change.object()]),
+        changes=None if change is None else msgspec.json.encode([change.to_json()]),
         options=msgspec.json.encode(options),
     )
-    return locate(here.snapshot, entry)
+    return with_entry_channel(scope.snapshot, entry)
 
 
 # Alerts
 
 
-async def _alert(
-    here: InGuild, user_id: int, catch: Catch, action: RuleAction, place: Place | None
+async def _post_alert(
+    scope: GuildScope,
+    user_id: int,
+    violation: Violation,
+    action: RuleAction,
+    location: ViolationLocation | None,
 ) -> int:
     """Post an alert as Discord does, as a system message of the caught user; return its ID."""
-    if action.channel_id not in here.snapshot.channels:
+    if action.channel_id not in scope.snapshot.channels:
         raise LookupError("The channel for its alerts was deleted.")
-    rule, match = catch.rule, catch.match
-    quoted = place is None or _may_quote(here, rule, place)
-    timeout = rule.action(ActionType.TIMEOUT)
-    held = rule.action(ActionType.BLOCK_INTERACTION) is not None
+    rule, match = violation.rule, violation.match
+    quoted = location is None or _can_quote(scope, rule, location)
+    timeout = rule.find_action(ActionType.TIMEOUT)
+    held = rule.find_action(ActionType.BLOCK_INTERACTION) is not None
     fields: dict[str, object] = {
         "rule_name": rule.name,
-        "decision_outcome": "blocked" if held or (place and place.blocked) else "flagged",
+        "decision_outcome": "blocked" if held or (location and location.blocked) else "flagged",
         "trigger_type": rule.trigger_type,
         "timeout_duration": timeout and timeout.duration_s,
     }
     if quoted:
         fields |= {
-            "channel_id": place and place.channel_id,
-            "flagged_message_id": place and place.message_id,
+            "channel_id": location and location.channel_id,
+            "flagged_message_id": location and location.message_id,
             "keyword": match.keyword,
             "keyword_matched_content": match.content,
             "folded": match.folded and "true",
             "signs": " ".join(match.signs),
-            "score": rule.trigger_type == Trigger.SPAM and f"{score(match.signs)}/{THRESHOLD}",
+            "score": rule.trigger_type == Trigger.SPAM
+            and f"{spam_score(match.signs)}/{SPAM_THRESHOLD}",
         }
     embed = {
         "type": "auto_moderation_message",
-        **({"description": truncate(catch.text, 4096)} if quoted else {}),
+        **({"description": truncate(violation.text, 4096)} if quoted else {}),
         "fields": [
             {"name": name, "value": str(value)[:1024], "inline": False}
             for name, value in fields.items()
@@ -181,74 +195,77 @@ async def _alert(
         ],
     }
     message = Message(
-        id=here.world.make_id(),
+        id=scope.runtime.make_id(),
         channel_id=action.channel_id or 0,
         author_id=user_id,
         type=MessageType.AUTO_MODERATION_ACTION,
         content="",
         embeds=msgspec.json.encode([embed]),
     )
-    entry = Entry(Kind.CREATE, message.channel_id, message.id, encode(message))
-    await here.world.post(here.home, entry, MessageCreate(message))
+    entry = LogEntry(EntryKind.CREATE, message.channel_id, message.id, encode_record(message))
+    await scope.runtime.append(scope.aggregate, entry, MessageCreate(message))
     return message.id
 
 
-def _may_quote(here: InGuild, rule: AutomodRule, place: Place) -> bool:
+def _can_quote(scope: GuildScope, rule: AutomodRule, location: ViolationLocation) -> bool:
     """Return whether an alert may show a text and its place.
 
     A rule must not copy a channel for somebody who cannot read it, and never a private thread.
     """
-    if place.channel is None:
+    if location.channel is None:
         return True
-    snapshot = here.snapshot
-    anybody = Member(guild_id=rule.guild_id, user_id=0, joined_at_ms=0)
-    editor = snapshot.members.get(rule.editor_id, anybody)
-    bits = resolve(snapshot, editor, place.channel, here.world.wall_ms())
-    return not place.secret and has_message_access(snapshot, editor, place.channel, bits)
+    snapshot = scope.snapshot
+    roleless = Member(guild_id=rule.guild_id, user_id=0, joined_at_ms=0)
+    editor = snapshot.members.get(rule.editor_id, roleless)
+    bits = resolve_permissions(snapshot, editor, location.channel, scope.runtime.wall_ms())
+    return not location.is_private and has_message_access(snapshot, editor, location.channel, bits)
 
 
 # Timeouts
 
 
-async def _time_out(here: InGuild, rule: AutomodRule, wanted: Timeout) -> None:
+async def _time_out(scope: GuildScope, rule: AutomodRule, timeout: AutomodTimeout) -> None:
     async def commit() -> None:
-        at = {"guild_id": rule.guild_id}
+        params = {"guild_id": rule.guild_id}
         try:
-            await call(here.world, OPERATIONS["time_out_caught"], SYSTEM, at, wanted)
-        except Refused as refused:
-            await report_fault(here, rule, refused)
+            await dispatch(scope.runtime, OPERATIONS["time_out_caught"], SYSTEM, params, timeout)
+        except ApiError as exc:
+            await report_rule_error(scope, rule, exc)
 
-    task = here.world.tasks.start(commit(), name="automod-timeout")
+    task = scope.runtime.tasks.start(commit(), name="automod-timeout")
     # The caller may hold the lock itself, such as for a new thread. The timeout follows then.
-    if not here.home.busy.turn.locked():
+    if not scope.aggregate.call_state.lock.locked():
         await asyncio.shield(task)
 
 
 @operation(name="time_out_caught", commits=True)
-async def time_out_caught(here: InGuild, body: Timeout) -> None:
+async def time_out_caught(scope: GuildScope, body: AutomodTimeout) -> None:
     """Time out a member whom a rule has caught. A longer timeout stays."""
-    if here.who.kind != "system":
-        raise Refused(UNAUTHORIZED)
-    member, wall_ms = here.snapshot.members.get(body.user_id), here.world.wall_ms()
-    if member is None or resolve(here.snapshot, member, None, wall_ms) & P.ADMINISTRATOR:
+    if scope.caller.kind != "system":
+        raise ApiError(UNAUTHORIZED)
+    member, wall_ms = scope.snapshot.members.get(body.user_id), scope.runtime.wall_ms()
+    if (
+        member is None
+        or resolve_permissions(scope.snapshot, member, None, wall_ms) & P.ADMINISTRATOR
+    ):
         return
     old_ms, until_ms = member.communication_disabled_until_ms, wall_ms + 1000 * body.duration_s
     if until_ms > max(old_ms or 0, wall_ms):
         after = replace(member, communication_disabled_until_ms=until_ms)
         old = None if old_ms is None else timestamp(old_ms)
-        change = Change("communication_disabled_until", old, timestamp(until_ms))
-        entry = _entry(here, member.user_id, ActionType.TIMEOUT, body.options, change)
-        tell = [GuildMemberUpdate(after), AuditLogEntryCreate(entry)]
-        await here.commit(save=[after, entry], tell=tell)
+        change = FieldChange("communication_disabled_until", old, timestamp(until_ms))
+        entry = _audit_entry(scope, member.user_id, ActionType.TIMEOUT, body.options, change)
+        events = [GuildMemberUpdate(after), AuditLogEntryCreate(entry)]
+        await scope.commit(save=[after, entry], events=events)
 
 
 # Faults
 
 
-async def report_fault(here: InGuild, rule: AutomodRule, error: Exception) -> None:
+async def report_rule_error(scope: GuildScope, rule: AutomodRule, error: Exception) -> None:
     """Put the fault of a rule into the moderators' queue of reports, once a day. Never raises."""
-    faults, now = here.home.automod.faults, here.world.clock.now()
-    if now < faults.get(rule.id, -FAULT_PAUSE_S) + FAULT_PAUSE_S:
+    faults, now = scope.aggregate.automod.error_reported_at, scope.runtime.clock.now()
+    if now < faults.get(rule.id, -ERROR_REPORT_INTERVAL_S) + ERROR_REPORT_INTERVAL_S:
         return
     faults[rule.id] = now
     # The text of an error could quote a message, so the log has only its type.
@@ -258,9 +275,9 @@ async def report_fault(here: InGuild, rule: AutomodRule, error: Exception) -> No
         rule.id,
         type(error).__name__,
     )
-    explained = type(error) in (LookupError, RuntimeError, Refused)
+    explained = type(error) in (LookupError, RuntimeError, ApiError)
     report = Report(
-        id=here.world.make_id(),
+        id=scope.runtime.make_id(),
         guild_id=rule.guild_id,
         reporter_id=None,
         user_id=None,
@@ -269,8 +286,10 @@ async def report_fault(here: InGuild, rule: AutomodRule, error: Exception) -> No
         comment=str(error)[:1000] if explained else type(error).__name__,
     )
     try:
-        await here.world.write([report])
+        await scope.runtime.write([report])
     except Exception:  # noqa: BLE001 - the database may be the fault itself
-        faults[rule.id] = now - FAULT_PAUSE_S + 60  # Try again with a fault after a minute.
+        faults[rule.id] = (
+            now - ERROR_REPORT_INTERVAL_S + 60
+        )  # Try again with a fault after a minute.
     else:
-        here.tell([ReportsUpdate()])
+        scope.publish([ReportsUpdate()])

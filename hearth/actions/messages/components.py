@@ -2,30 +2,30 @@
 
 from collections.abc import Mapping
 
-from hearth.core.components.uses import Offered
+from hearth.core.bots.components.submissions import AvailableChoices
 from hearth.core.errors import invalid_form
-from hearth.core.models.messages import MessageFields
+from hearth.core.messages.models import MessageFields
 from hearth.core.permissions import P
-from hearth.world.scopes import InChannel
+from hearth.runtime.scopes import ChannelScope
 
 
-def require_bot(here: InChannel, body: MessageFields) -> None:
+def require_bot_for_components(scope: ChannelScope, body: MessageFields) -> None:
     """Refuse components from people: nothing would answer their buttons."""
-    if body.components and here.who.kind == "user":
+    if body.components and scope.caller.kind == "user":
         text = "Only bots and webhooks can send components."
         raise invalid_form((("components",), "COMPONENT_SENDER_NOT_ALLOWED", text))
 
 
-def offered_in(here: InChannel, files: Mapping[str, int] | None = None) -> Offered:
+def select_choices(scope: ChannelScope, files: Mapping[str, int] | None = None) -> AvailableChoices:
     """Return what the caller can choose here: members, roles, and the channels that they see."""
-    snapshot = here.snapshot
+    snapshot = scope.snapshot
 
     def channel_type(channel_id: int) -> int | None:
         channel = snapshot.channel(channel_id)
-        seen = channel is not None and here.permissions_in(channel) & P.VIEW_CHANNEL
+        seen = channel is not None and scope.permissions_in(channel) & P.VIEW_CHANNEL
         return channel.type if channel and seen else None
 
     roles = () if snapshot.guild is None else snapshot.roles
-    return Offered(
+    return AvailableChoices(
         users=snapshot.members, roles=roles, channel_type=channel_type, files=files or {}
     )

@@ -1,7 +1,8 @@
 """Empties the copies of deleted messages, titles and names, and refills them after an undo.
 
-`core.erasure.as_copy` decides which messages are copies. `sync` compares one with its source as it
-is now, so no operation has to remember its copies, and a repetition after a crash does no harm.
+`core.erasure.as_copy` decides which messages are copies. `sync_copies` compares one with its source
+as it is now, so no operation has to remember its copies, and a repetition after a crash does no
+harm.
 """
 
 import asyncio
@@ -13,188 +14,196 @@ from contextlib import suppress
 
 from msgspec.structs import replace
 
-from hearth.actions.messages.attachments import delete_files
-from hearth.actions.messages.consumers.follow import messages_at, places_of, rest
+from hearth.actions.messages.consumers.journal import iter_messages, message_keys, throttle_since
 from hearth.actions.messages.copies import copy_files, with_content_of
-from hearth.actions.messages.reading import all_readable, load_named, readable
+from hearth.actions.messages.files.attachments import delete_files
+from hearth.actions.messages.render import decode_messages, load_message_users, try_decode_message
 from hearth.core.commits import Commit
-from hearth.core.erasure import as_copy, emptied
-from hearth.core.errors import Refused
-from hearth.core.events.messages import MessageUpdate
+from hearth.core.errors import ApiError
+from hearth.core.guilds.channels import Channel
+from hearth.core.guilds.models import Guild
 from hearth.core.ids import MAX_ID
-from hearth.core.models.channels import Channel
-from hearth.core.models.erasure import Copy
-from hearth.core.models.guilds import Guild
-from hearth.core.models.messages import Message, MessageFlag, MessageType
-from hearth.core.models.polls import result_embeds
-from hearth.core.models.undo import DeletedChannel
-from hearth.core.models.users import User
-from hearth.core.ports.failures import StorageFull
-from hearth.core.ports.message_log import Entry, JournalRow, Kind, Missing
-from hearth.core.record import encode
-from hearth.world.home import Home
-from hearth.world.world import World
+from hearth.core.messages.erasure.models import MessageCopy
+from hearth.core.messages.erasure.redaction import as_copy, redact_copy
+from hearth.core.messages.events import MessageUpdate
+from hearth.core.messages.log import EntryKind, EntryNotFoundError, JournalRow, LogEntry
+from hearth.core.messages.models import Message, MessageFlag, MessageType
+from hearth.core.messages.polls.models import result_embeds
+from hearth.core.messages.record import encode_record
+from hearth.core.moderation.undo.models import DeletedChannel
+from hearth.core.ports.errors import StorageFullError
+from hearth.core.users.models import User
+from hearth.runtime.aggregate import Aggregate
+from hearth.runtime.runtime import Runtime
 
 logger = logging.getLogger(__name__)
 
-BACKFILL = "copies-backfill"
+BACKFILL_CURSOR = "copies-backfill"
 """The cursor with the last channel whose older messages were searched for copies."""
 
-PAGE = 400
-DEBOUNCE_S, RETRY_S, IDLE_S = 1.0, 30.0, 600.0
+PAGE_SIZE = 400
+DEBOUNCE_S, RETRY_DELAY_S, POLL_INTERVAL_S = 1.0, 30.0, 600.0
 
-_EMPTIED = MessageFlag.SOURCE_MESSAGE_DELETED
+_REDACTED_FLAG = MessageFlag.SOURCE_MESSAGE_DELETED
 
 
-async def follow_journal(world: World, rows: list[JournalRow]) -> None:
-    """Record new copies, and update the copies of changed messages. Raises `StorageFull`."""
-    changed = {id for _, id in places_of(rows, {Kind.UPDATE, Kind.DELETE, Kind.RESTORE})}
+async def follow_journal(runtime: Runtime, rows: list[JournalRow]) -> None:
+    """Record new copies, and update the copies of changed messages. Raises `StorageFullError`."""
+    changed = {
+        id for _, id in message_keys(rows, {EntryKind.UPDATE, EntryKind.DELETE, EntryKind.RESTORE})
+    }
     try:
-        async for messages in messages_at(world, places_of(rows, {Kind.CREATE, Kind.RESTORE})):
-            await _record(world, messages)
-        await sync(world, await world.directory.copies_of(changed))
-    except Refused as refused:
-        raise StorageFull(refused.error.text) from refused
+        async for messages in iter_messages(
+            runtime, message_keys(rows, {EntryKind.CREATE, EntryKind.RESTORE})
+        ):
+            await _record_copies(runtime, messages)
+        await sync_copies(runtime, await runtime.metadata.copies_of(changed))
+    except ApiError as exc:
+        raise StorageFullError(exc.error.text) from exc
 
 
-async def run_copy_sync(world: World) -> None:
+async def run_copy_sync(runtime: Runtime) -> None:
     """Follow deletions of channels and accounts, which the journal lacks, until cancelled."""
-    woken = asyncio.Event()
+    wakeup = asyncio.Event()
 
-    def wake(home: object, before: object, commit: Commit) -> None:
+    def wake(aggregate: object, before: object, commit: Commit) -> None:
         if commit.delete and any(
             isinstance(n, Channel | Guild | User | DeletedChannel) for n in commit.delete
         ):
-            woken.set()
+            wakeup.set()
 
-    world.receivers.append(wake)
+    runtime.receivers.append(wake)
     while True:
-        woken.clear()
-        pause_s = IDLE_S
+        wakeup.clear()
+        delay_s = POLL_INTERVAL_S
         try:
-            await sync_stale(world)
+            await sync_stale(runtime)
         except Exception as error:
-            is_known = isinstance(error, Refused | StorageFull)
+            is_known = isinstance(error, ApiError | StorageFullError)
             logger.warning("copies not updated reason=%s", error, exc_info=not is_known)
-            pause_s = RETRY_S
+            delay_s = RETRY_DELAY_S
         await asyncio.sleep(DEBOUNCE_S)
         with suppress(TimeoutError):
-            await asyncio.wait_for(woken.wait(), pause_s)
+            await asyncio.wait_for(wakeup.wait(), delay_s)
 
 
-async def sync_stale(world: World) -> None:
+async def sync_stale(runtime: Runtime) -> None:
     """Update all copies whose source channel or account has changed its state."""
-    await _backfill(world)
-    while stale := await world.directory.stale_copies(PAGE):
-        await sync(world, stale)
+    await _backfill(runtime)
+    while stale := await runtime.metadata.stale_copies(PAGE_SIZE):
+        await sync_copies(runtime, stale)
 
 
-async def _backfill(world: World) -> None:
+async def _backfill(runtime: Runtime) -> None:
     """Find the copies that earlier versions have written. This reads the whole log once."""
-    directory, log = world.directory, world.log
-    async with world.consuming[BACKFILL]:
-        if (done := await directory.cursor(BACKFILL)) == MAX_ID:
+    metadata, log = runtime.metadata, runtime.log
+    async with runtime.messages.consumer_locks[BACKFILL_CURSOR]:
+        if (done := await metadata.cursor(BACKFILL_CURSOR)) == MAX_ID:
             return
         unsaved = 0
         for channel_id in [id for id in await log.channels() if id > done]:
             after = 0
-            while page := all_readable(await log.page(channel_id, PAGE, after=after)):
-                begun = time.monotonic()
-                await _record(world, page)
-                await world.calls.share()
-                await rest(begun)
+            while page := decode_messages(await log.page(channel_id, PAGE_SIZE, after=after)):
+                started_at = time.monotonic()
+                await _record_copies(runtime, page)
+                await runtime.load.yield_if_due()
+                await throttle_since(started_at)
                 after, unsaved = page[0].id, unsaved + len(page)
-            if unsaved >= 100 * PAGE:
-                await directory.consume(BACKFILL, channel_id, (), ())
+            if unsaved >= 100 * PAGE_SIZE:
+                await metadata.consume(BACKFILL_CURSOR, channel_id, (), ())
                 unsaved = 0
-        await directory.redact_titles(None)
-        await directory.consume(BACKFILL, MAX_ID, (), ())
+        await metadata.redact_titles(None)
+        await metadata.consume(BACKFILL_CURSOR, MAX_ID, (), ())
 
 
-async def _record(world: World, messages: Iterable[Message]) -> None:
+async def _record_copies(runtime: Runtime, messages: Iterable[Message]) -> None:
     """Store the copies among these messages. Their sources may be gone already."""
     if rows := [*filter(None, map(as_copy, messages))]:
-        await world.write(rows)
+        await runtime.write(rows)
         # The source of an imported copy may never have been on this server.
-        await sync(world, [row for row in rows if not await _is_imported(world, row)])
+        await sync_copies(runtime, [row for row in rows if not await _is_imported(runtime, row)])
 
 
-async def _is_imported(world: World, row: Copy) -> bool:
-    pages = await world.directory.imported_pages(row.channel_id, row.id, row.id)
+async def _is_imported(runtime: Runtime, row: MessageCopy) -> bool:
+    pages = await runtime.metadata.list_imported_pages(row.channel_id, row.id, row.id)
     return any((row.id,) in struct.iter_unpack(">q", page.ids) for page in pages)
 
 
-async def sync(world: World, rows: Iterable[Copy]) -> None:
+async def sync_copies(runtime: Runtime, rows: Iterable[MessageCopy]) -> None:
     """Make these copies agree with their sources, in the log and in what is kept for an undo."""
     for row in rows:
-        key = await world.home_of(row.channel_id) or 0
-        async with world.keeping.setdefault(key, asyncio.Lock()):
-            await _sync(world, await world.home(key), row)
+        key = await runtime.aggregate_id_of(row.channel_id) or 0
+        async with runtime.messages.undo_locks.setdefault(key, asyncio.Lock()):
+            await _sync_copy(runtime, await runtime.load_aggregate(key), row)
 
 
-async def _sync(world: World, home: Home, row: Copy) -> None:
-    directory, channel_id = world.directory, row.source_channel_id or 0
-    exists = bool(await directory.existing_channels([channel_id]))
-    hidden = exists and await directory.is_deleted(channel_id)
+async def _sync_copy(runtime: Runtime, aggregate: Aggregate, row: MessageCopy) -> None:
+    metadata, channel_id = runtime.metadata, row.source_channel_id or 0
+    exists = bool(await metadata.existing_channels([channel_id]))
+    hidden = exists and await metadata.is_channel_deleted(channel_id)
     is_open = exists and not hidden
-    while (copy := readable(world.log.get(row.channel_id, row.id))) is not None:
-        after = await _from_source(world, row, copy) if is_open else None
-        if await _store(world, home, copy, after or emptied(copy)):
+    while (copy := try_decode_message(runtime.log.get(row.channel_id, row.id))) is not None:
+        after = await _from_source(runtime, row, copy) if is_open else None
+        if await _replace_message(runtime, aggregate, copy, after or redact_copy(copy)):
             break
-    for kept in [] if copy else await directory.kept_copies(row.id):
-        old = readable(kept.record) if kept.channel_id == row.channel_id else None
-        if old and not (is_open and await _from_source(world, row, old)):
+    for kept in [] if copy else await metadata.list_retained_copies(row.id):
+        old = try_decode_message(kept.record) if kept.channel_id == row.channel_id else None
+        if old and not (is_open and await _from_source(runtime, row, old)):
             # Deleting the row first releases the files.
-            await world.write([replace(kept, record=encode(emptied(old)))], [kept])
+            await runtime.write([replace(kept, record=encode_record(redact_copy(old)))], [kept])
     if not exists:
-        await world.write([], [row])
+        await runtime.write([], [row])
     elif hidden != row.hidden:
-        await world.write([replace(row, hidden=hidden)])
+        await runtime.write([replace(row, hidden=hidden)])
 
 
-async def _from_source(world: World, row: Copy, copy: Message) -> Message | None:
+async def _from_source(runtime: Runtime, row: MessageCopy, copy: Message) -> Message | None:
     """Return a copy as it must be while its source exists, or None if the source is gone."""
-    place = row.source_channel_id or 0, row.source_id
-    key = await world.home_of(row.channel_id) or 0
+    source_key = row.source_channel_id or 0, row.source_id
+    key = await runtime.aggregate_id_of(row.channel_id) or 0
     if copy.type == MessageType.AUTO_MODERATION_ACTION:
-        return None if await world.directory.deleted_among([row.source_id]) else copy
+        return None if await runtime.metadata.deleted_user_ids([row.source_id]) else copy
     if copy.type == MessageType.THREAD_CREATED:
-        threads = await world.directory.threads(key, [row.source_id])
+        threads = await runtime.metadata.threads(key, [row.source_id])
         return replace(copy, content=threads[0].channel.name) if threads else None
-    source = readable(world.log.get(*place))
-    if source is None or source.flags & _EMPTIED:
-        return copy if place in world.log.damaged() else None
+    source = try_decode_message(runtime.log.get(*source_key))
+    if source is None or source.flags & _REDACTED_FLAG:
+        return copy if source_key in runtime.log.damaged() else None
     # An export can name any message as the source of a copy.
-    if await world.home_of(source.channel_id) != key and await _is_imported(world, row):
+    if await runtime.aggregate_id_of(source.channel_id) != key and await _is_imported(runtime, row):
         return copy
     if copy.type == MessageType.POLL_RESULT:
         return replace(copy, embeds=result_embeds(source.poll)) if source.poll else copy
     # Readers of a copy must not get later edits this way. Published copies have their own rules.
     original = source.forward or source
     is_same = (copy.forward or copy).edited_at_ms == original.edited_at_ms
-    if not (copy.flags & _EMPTIED and is_same and (copy.forward or row.hidden)):
+    if not (copy.flags & _REDACTED_FLAG and is_same and (copy.forward or row.hidden)):
         return copy
-    files = await copy_files(world, source, copy.channel_id, copy.author_id)
+    files = await copy_files(runtime, source, copy.channel_id, copy.author_id)
     after = with_content_of(copy, source, files)
     mentions = {"mentions": original.mentions, "mention_roles": original.mention_roles}
     return replace(
         after,
-        flags=after.flags & ~_EMPTIED | copy.flags & MessageFlag.SUPPRESS_EMBEDS,
+        flags=after.flags & ~_REDACTED_FLAG | copy.flags & MessageFlag.SUPPRESS_EMBEDS,
         forward=copy.forward and replace(copy.forward, **mentions),
     )
 
 
-async def _store(world: World, home: Home, before: Message, after: Message) -> bool:
+async def _replace_message(
+    runtime: Runtime, aggregate: Aggregate, before: Message, after: Message
+) -> bool:
     """Replace a message and tell its readers. Return False if it has changed meanwhile."""
     if after == before:
         return True
-    await load_named(world, [after])
-    await world.threads.load(home, after.channel_id)
-    if readable(world.log.get(before.channel_id, before.id)) != before:
+    await load_message_users(runtime, [after])
+    await runtime.archived_threads.load(aggregate, after.channel_id)
+    if try_decode_message(runtime.log.get(before.channel_id, before.id)) != before:
         return False
-    is_shown = home.snapshot is not None and home.snapshot.channel(after.channel_id) is not None
-    with suppress(Missing):
-        entry = Entry(Kind.UPDATE, after.channel_id, after.id, encode(after))
-        await world.post(home, entry, *([MessageUpdate(after)] if is_shown else []))
-    await delete_files(world, [f for f in before.attachments if f not in after.attachments])
+    is_shown = (
+        aggregate.snapshot is not None and aggregate.snapshot.channel(after.channel_id) is not None
+    )
+    with suppress(EntryNotFoundError):
+        entry = LogEntry(EntryKind.UPDATE, after.channel_id, after.id, encode_record(after))
+        await runtime.append(aggregate, entry, *([MessageUpdate(after)] if is_shown else []))
+    await delete_files(runtime, [f for f in before.attachments if f not in after.attachments])
     return True

@@ -5,39 +5,34 @@ from functools import partial
 from msgspec import Struct
 from msgspec.structs import replace
 
-from hearth.actions.messages.attachments import delete_files, require_allowed
 from hearth.actions.messages.automod import screen_message
 from hearth.actions.messages.copies import copy_files, with_content_of
-from hearth.actions.messages.reading import load_named, readable, reads_content
-from hearth.core.embed_images import with_image_copies
-from hearth.core.errors import (
-    FORWARD_OF_UNREADABLE,
-    FORWARD_WITH_MORE,
-    Refused,
-    invalid_form,
-)
-from hearth.core.events.messages import concerns
+from hearth.actions.messages.files.attachments import delete_files, require_files_allowed
+from hearth.actions.messages.render import can_read_content, load_message_users, try_decode_message
+from hearth.core.errors import FORWARD_OF_UNREADABLE, FORWARD_WITH_MORE, ApiError, invalid_form
 from hearth.core.ids import created_ms
-from hearth.core.models.forwards import Forward
-from hearth.core.models.messages import (
-    FORWARD,
+from hearth.core.messages.events import is_author_or_mentioned
+from hearth.core.messages.forwards import Forward
+from hearth.core.messages.models import (
+    FORWARD_REFERENCE,
     UNKNOWN_REFERENCE,
-    WRITTEN,
+    USER_MESSAGE_TYPES,
     Message,
-    MessageCreate,
+    MessageCreateForm,
     MessageFlag,
     MessageReference,
     MessageType,
     ReferenceRequest,
 )
+from hearth.core.messages.previews.embed_images import with_image_copies
+from hearth.core.messages.previews.embeds import keep_previews
 from hearth.core.operations import OPERATIONS, operation
 from hearth.core.permissions import P
-from hearth.core.previews import keep_previews
-from hearth.world.gate import call
-from hearth.world.scopes import InChannel, InMessages
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.scopes import ChannelScope, MessageScope
 
 
-class Source(Struct):
+class ForwardSource(Struct):
     """A message that is about to be forwarded, and its guild."""
 
     message: Message
@@ -45,49 +40,55 @@ class Source(Struct):
 
 
 @operation(name="read_to_forward", needs=P.READ_MESSAGE_HISTORY)
-async def read_to_forward(here: InMessages, message_id: int) -> Source:
+async def read_to_forward(scope: MessageScope, message_id: int) -> ForwardSource:
     """Return a message of this channel if the caller can read and forward it."""
-    message = readable(here.world.log.get(here.channel.id, message_id))
+    message = try_decode_message(scope.runtime.log.get(scope.channel.id, message_id))
     if message is None:
         raise invalid_form(UNKNOWN_REFERENCE)
-    if not reads_content(here) and not concerns(message, here.who.user_id):
-        raise Refused(FORWARD_OF_UNREADABLE)
-    if message.type not in WRITTEN or message.poll or message.flags & MessageFlag.LOADING:
+    if not can_read_content(scope) and not is_author_or_mentioned(message, scope.caller.user_id):
+        raise ApiError(FORWARD_OF_UNREADABLE)
+    if (
+        message.type not in USER_MESSAGE_TYPES
+        or message.poll
+        or message.flags & MessageFlag.LOADING
+    ):
         text = "Polls and system messages cannot be forwarded."
         raise invalid_form((("message_reference",), "FORWARD_INVALID_MESSAGE_TYPE", text))
-    guild = here.snapshot.guild
-    return Source(message, guild and guild.id)
+    guild = scope.snapshot.guild
+    return ForwardSource(message, guild and guild.id)
 
 
 async def compose_forward(
-    here: InChannel, body: MessageCreate, wanted: ReferenceRequest
+    scope: ChannelScope, body: MessageCreateForm, reference: ReferenceRequest
 ) -> Message:
     """Return a message that forwards another one. Its files are stored.
 
     The caller needs the permissions here that writing the same content would need.
     """
-    world = here.world
-    more = (body.embeds, body.attachments, body.sticker_ids, body.components, body.poll)
-    if (body.content or "").strip() or any(more) or here.uploads:
-        raise Refused(FORWARD_WITH_MORE)
-    channel_id = wanted.channel_id or here.channel.id
-    params = {"channel_id": channel_id, "message_id": wanted.message_id}
-    found: Source = (await call(world, OPERATIONS["read_to_forward"], here.who, params)).value
-    source = await _permitted(here, found.message)
-    if here.snapshot.automod_rules:
-        await screen_message(here, source)
-    await load_named(world, [source])
-    files = await copy_files(world, source, here.channel.id, here.who.user_id)
-    here.rollback.append(partial(delete_files, world, files))
-    quiet = (body.flags or 0) & MessageFlag.SUPPRESS_NOTIFICATIONS
+    runtime = scope.runtime
+    extras = (body.embeds, body.attachments, body.sticker_ids, body.components, body.poll)
+    if (body.content or "").strip() or any(extras) or scope.uploads:
+        raise ApiError(FORWARD_WITH_MORE)
+    channel_id = reference.channel_id or scope.channel.id
+    params = {"channel_id": channel_id, "message_id": reference.message_id}
+    found: ForwardSource = (
+        await dispatch(runtime, OPERATIONS["read_to_forward"], scope.caller, params)
+    ).value
+    source = await _apply_permissions(scope, found.message)
+    if scope.snapshot.automod_rules:
+        await screen_message(scope, source)
+    await load_message_users(runtime, [source])
+    files = await copy_files(runtime, source, scope.channel.id, scope.caller.user_id)
+    scope.rollback.append(partial(delete_files, runtime, files))
+    silent_flag = (body.flags or 0) & MessageFlag.SUPPRESS_NOTIFICATIONS
     message = Message(
-        id=world.make_id(),
-        channel_id=here.channel.id,
-        author_id=here.who.user_id,
+        id=runtime.make_id(),
+        channel_id=scope.channel.id,
+        author_id=scope.caller.user_id,
         type=MessageType.DEFAULT,
         content="",
-        flags=MessageFlag.HAS_SNAPSHOT | quiet,
-        reference=MessageReference(channel_id, source.id, found.guild_id, FORWARD),
+        flags=MessageFlag.HAS_SNAPSHOT | silent_flag,
+        reference=MessageReference(channel_id, source.id, found.guild_id, FORWARD_REFERENCE),
         forward=source.forward
         or Forward(
             type=source.type,
@@ -100,20 +101,20 @@ async def compose_forward(
     return with_content_of(message, source, files)
 
 
-async def _permitted(here: InChannel, source: Message) -> Message:
+async def _apply_permissions(scope: ChannelScope, source: Message) -> Message:
     """Refuse content that the caller may not send here. Link previews are left out instead."""
     hidden = source.flags & MessageFlag.SUPPRESS_EMBEDS
-    if not here.may(P.EMBED_LINKS):
+    if not scope.has_permission(P.EMBED_LINKS):
         bare = keep_previews(source, replace(source, content=""))
         source = replace(bare, content=source.content)
-    if not here.may(P.ATTACH_FILES):
+    if not scope.has_permission(P.ATTACH_FILES):
         source = with_image_copies(source, {})
     if source.embeds and not hidden:
-        here.require(P.EMBED_LINKS)
+        scope.require(P.EMBED_LINKS)
     if source.attachments:
-        await require_allowed(here, source.attachments)
+        await require_files_allowed(scope, source.attachments)
     if source.flags & MessageFlag.IS_VOICE_MESSAGE:
-        here.require(P.SEND_VOICE_MESSAGES)
-    if here.snapshot.guild and any(s.id not in here.snapshot.stickers for s in source.stickers):
-        here.require(P.USE_EXTERNAL_STICKERS)
+        scope.require(P.SEND_VOICE_MESSAGES)
+    if scope.snapshot.guild and any(s.id not in scope.snapshot.stickers for s in source.stickers):
+        scope.require(P.USE_EXTERNAL_STICKERS)
     return source

@@ -1,205 +1,229 @@
 """Reactions to messages (Discord reference, "Message resource", from "Create Reaction")."""
 
-from hearth.actions.messages.in_threads import require_unlocked
-from hearth.actions.messages.reading import fetch_message, message_of
-from hearth.core.emoji import CUSTOM, spelled
+from hearth.actions.messages.render import fetch_message, require_message
+from hearth.actions.messages.thread_activity import require_unlocked
 from hearth.core.errors import (
     MAX_REACTIONS,
     REACTION_BLOCKED,
     UNKNOWN_EMOJI,
     UNKNOWN_MESSAGE,
-    Refused,
-    lacking,
+    ApiError,
+    missing_permissions,
 )
 from hearth.core.events.base import Event
-from hearth.core.events.messages import (
+from hearth.core.ids import MAX_ID
+from hearth.core.messages.events import (
     ReactionAdd,
     ReactionRemove,
     ReactionRemoveAll,
     ReactionRemoveEmoji,
 )
-from hearth.core.ids import MAX_ID
-from hearth.core.limits import Rate
-from hearth.core.models.reactions import (
-    FAMILY,
-    MOST_REACTIONS,
+from hearth.core.messages.log import (
+    EntryExistsError,
+    EntryKind,
+    EntryLimitError,
+    EntryNotFoundError,
+    LogEntry,
+)
+from hearth.core.messages.reactions import (
+    MAX_MESSAGE_REACTIONS,
+    REACTION_PREFIX,
     ReactionEmoji,
     ReactionsQuery,
-    emoji_of,
+    emoji_from_mark,
 )
-from hearth.core.models.social import RelationshipType
-from hearth.core.models.users import UserObject, user_json
 from hearth.core.operations import operation
 from hearth.core.permissions import P
-from hearth.core.ports.message_log import Entry, Exists, Kind, Missing, TooMany
-from hearth.world.scopes import InChannel, InMessages
+from hearth.core.rate_limits import Rate
+from hearth.core.text.emoji import CUSTOM_EMOJI_PATTERN, normalize_emoji
+from hearth.core.users.models import UserObject, user_json
+from hearth.core.users.relationships import RelationshipType
+from hearth.runtime.scopes import ChannelScope, MessageScope
 
 PATH = "/channels/{channel_id}/messages/{message_id}/reactions"
-RATE = Rate(1, per=0.25)
+REACTION_RATE = Rate(1, per=0.25)
 """Discord's limit. Bots that add several reactions in a row are made for it."""
 
 
-@operation("PUT", f"{PATH}/{{emoji_name}}/@me", needs=P.READ_MESSAGE_HISTORY, rate=RATE)
-async def add_my_message_reaction(here: InMessages, message_id: int, emoji_name: str) -> None:
+@operation("PUT", f"{PATH}/{{emoji_name}}/@me", needs=P.READ_MESSAGE_HISTORY, rate=REACTION_RATE)
+async def add_my_message_reaction(scope: MessageScope, message_id: int, emoji_name: str) -> None:
     """React to a message. The first reaction with an emoji needs ADD_REACTIONS."""
-    assert here.member is not None
-    here.require_unarchived()
-    require_unlocked(here)
-    world, member = here.world, here.member
-    emoji = _parse_emoji(here, emoji_name)
-    message = message_of(here, message_id)
+    assert scope.member is not None
+    scope.require_unarchived()
+    require_unlocked(scope)
+    runtime, member = scope.runtime, scope.member
+    emoji = _parse_emoji(scope, emoji_name)
+    message = require_message(scope, message_id)
     author = message.author_id
-    if await world.ties.of(author, member.user_id) == RelationshipType.BLOCKED:
-        raise Refused(REACTION_BLOCKED)
+    if await runtime.relationships.get_type(author, member.user_id) == RelationshipType.BLOCKED:
+        raise ApiError(REACTION_BLOCKED)
     if emoji.id is not None:
         # Everybody may join an existing reaction, even with the emoji of another guild.
-        emoji = await _existing(here, message_id, emoji) or await usable_emoji(here, emoji.id)
-    may_add = here.may(P.ADD_REACTIONS)
-    guild = here.snapshot.guild
-    told = ReactionAdd(
-        here.channel.id,
+        emoji = await _find_existing_emoji(scope, message_id, emoji) or await usable_emoji(
+            scope, emoji.id
+        )
+    can_add = scope.has_permission(P.ADD_REACTIONS)
+    guild = scope.snapshot.guild
+    event = ReactionAdd(
+        scope.channel.id,
         message_id,
         member.user_id,
         emoji,
         author,
         None if guild is None else member,
     )
-    entry = Entry(
-        Kind.MARK,
-        here.channel.id,
+    entry = LogEntry(
+        EntryKind.MARK,
+        scope.channel.id,
         message_id,
         name=emoji.mark,
         user_id=member.user_id,
-        at_ms=world.wall_ms(),
-        most=MOST_REACTIONS if may_add else 0,
+        at_ms=runtime.wall_ms(),
+        limit=MAX_MESSAGE_REACTIONS if can_add else 0,
         label=emoji.label,
     )
     try:
-        await world.post(here.home, entry, told)
-    except Exists:
+        await runtime.append(scope.aggregate, entry, event)
+    except EntryExistsError:
         return
-    except Missing as error:
-        raise Refused(UNKNOWN_MESSAGE) from error
-    except TooMany as error:
-        raise (Refused(MAX_REACTIONS) if may_add else lacking(P.ADD_REACTIONS)) from error
+    except EntryNotFoundError as error:
+        raise ApiError(UNKNOWN_MESSAGE) from error
+    except EntryLimitError as error:
+        raise (
+            ApiError(MAX_REACTIONS) if can_add else missing_permissions(P.ADD_REACTIONS)
+        ) from error
 
 
-@operation("DELETE", f"{PATH}/{{emoji_name}}/@me", rate=RATE)
-async def delete_my_message_reaction(here: InMessages, message_id: int, emoji_name: str) -> None:
+@operation("DELETE", f"{PATH}/{{emoji_name}}/@me", rate=REACTION_RATE)
+async def delete_my_message_reaction(scope: MessageScope, message_id: int, emoji_name: str) -> None:
     """Remove your own reaction."""
-    await _remove_reaction(here, message_id, emoji_name, here.who.user_id)
+    await _remove_reaction(scope, message_id, emoji_name, scope.caller.user_id)
 
 
-@operation("DELETE", f"{PATH}/{{emoji_name}}/{{user_id}}", needs=P.MANAGE_MESSAGES, rate=RATE)
+@operation(
+    "DELETE", f"{PATH}/{{emoji_name}}/{{user_id}}", needs=P.MANAGE_MESSAGES, rate=REACTION_RATE
+)
 async def delete_user_message_reaction(
-    here: InMessages, message_id: int, emoji_name: str, user_id: int
+    scope: MessageScope, message_id: int, emoji_name: str, user_id: int
 ) -> None:
     """Remove the reaction of another person."""
-    await _remove_reaction(here, message_id, emoji_name, user_id)
+    await _remove_reaction(scope, message_id, emoji_name, user_id)
 
 
 @operation("GET", f"{PATH}/{{emoji_name}}", needs=P.READ_MESSAGE_HISTORY, anywhere=True)
 async def list_message_reactions_by_emoji(
-    here: InMessages, message_id: int, emoji_name: str, query: ReactionsQuery
+    scope: MessageScope, message_id: int, emoji_name: str, query: ReactionsQuery
 ) -> list[UserObject]:
     """The users who reacted with an emoji, by ID. Super reactions (type 1) do not exist."""
-    emoji = _parse_emoji(here, emoji_name)
-    await fetch_message(here, message_id)
+    emoji = _parse_emoji(scope, emoji_name)
+    await fetch_message(scope, message_id)
     if query.type:
         return []
-    world = here.world
-    users = await world.log.marked(
-        here.channel.id, message_id, emoji.mark, query.after or 0, query.limit
+    runtime = scope.runtime
+    users = await runtime.log.mark_users(
+        scope.channel.id, message_id, emoji.mark, query.after or 0, query.limit
     )
-    await world.load_users(users)
-    return [user_json(world.user(user_id)) for user_id in users]
+    await runtime.load_users(users)
+    return [user_json(runtime.user(user_id)) for user_id in users]
 
 
-@operation("DELETE", PATH, needs=P.MANAGE_MESSAGES, rate=RATE)
-async def delete_all_message_reactions(here: InMessages, message_id: int) -> None:
+@operation("DELETE", PATH, needs=P.MANAGE_MESSAGES, rate=REACTION_RATE)
+async def delete_all_message_reactions(scope: MessageScope, message_id: int) -> None:
     """Remove all reactions to a message."""
-    message_of(here, message_id)
-    entry = Entry(Kind.CLEAR, here.channel.id, message_id, name=FAMILY)
-    await _remove_marks(here, entry, ReactionRemoveAll(here.channel.id, message_id))
+    require_message(scope, message_id)
+    entry = LogEntry(EntryKind.CLEAR, scope.channel.id, message_id, name=REACTION_PREFIX)
+    await _remove_marks(scope, entry, ReactionRemoveAll(scope.channel.id, message_id))
 
 
-@operation("DELETE", f"{PATH}/{{emoji_name}}", needs=P.MANAGE_MESSAGES, rate=RATE)
+@operation("DELETE", f"{PATH}/{{emoji_name}}", needs=P.MANAGE_MESSAGES, rate=REACTION_RATE)
 async def delete_all_message_reactions_by_emoji(
-    here: InMessages, message_id: int, emoji_name: str
+    scope: MessageScope, message_id: int, emoji_name: str
 ) -> None:
     """Remove all reactions to a message with one emoji."""
-    emoji = await _emoji_on_message(here, message_id, _parse_emoji(here, emoji_name))
-    entry = Entry(Kind.CLEAR, here.channel.id, message_id, name=emoji.mark)
-    await _remove_marks(here, entry, ReactionRemoveEmoji(here.channel.id, message_id, emoji))
+    emoji = await _emoji_on_message(scope, message_id, _parse_emoji(scope, emoji_name))
+    entry = LogEntry(EntryKind.CLEAR, scope.channel.id, message_id, name=emoji.mark)
+    await _remove_marks(scope, entry, ReactionRemoveEmoji(scope.channel.id, message_id, emoji))
 
 
-async def _remove_reaction(here: InChannel, message_id: int, emoji_name: str, user_id: int) -> None:
-    emoji = await _emoji_on_message(here, message_id, _parse_emoji(here, emoji_name))
-    entry = Entry(Kind.UNMARK, here.channel.id, message_id, name=emoji.mark, user_id=user_id)
-    await _remove_marks(here, entry, ReactionRemove(here.channel.id, message_id, user_id, emoji))
+async def _remove_reaction(
+    scope: ChannelScope, message_id: int, emoji_name: str, user_id: int
+) -> None:
+    emoji = await _emoji_on_message(scope, message_id, _parse_emoji(scope, emoji_name))
+    entry = LogEntry(
+        EntryKind.UNMARK, scope.channel.id, message_id, name=emoji.mark, user_id=user_id
+    )
+    await _remove_marks(scope, entry, ReactionRemove(scope.channel.id, message_id, user_id, emoji))
 
 
-async def _remove_marks(here: InChannel, entry: Entry, told: Event) -> None:
+async def _remove_marks(scope: ChannelScope, entry: LogEntry, event: Event) -> None:
     """Remove reactions and tell readers; do neither if there are none."""
     try:
-        await here.world.post(here.home, entry, told)
-    except Missing:
+        await scope.runtime.append(scope.aggregate, entry, event)
+    except EntryNotFoundError:
         return
 
 
-def _parse_emoji(here: InChannel, text: str) -> ReactionEmoji:
+def _parse_emoji(scope: ChannelScope, text: str) -> ReactionEmoji:
     """Return the emoji that a path names; refuse other texts with 10014."""
-    custom = CUSTOM.fullmatch(text)
+    custom = CUSTOM_EMOJI_PATTERN.fullmatch(text)
     if custom is not None and int(custom[1]) <= MAX_ID:
-        return emoji_of(FAMILY + str(int(custom[1])).encode(), b"s", here.snapshot.emojis)
-    spelling = spelled(text)
-    if spelling is None:
-        raise Refused(UNKNOWN_EMOJI)
-    return ReactionEmoji(None, spelling)
+        return emoji_from_mark(
+            REACTION_PREFIX + str(int(custom[1])).encode(), b"s", scope.snapshot.emojis
+        )
+    normalized = normalize_emoji(text)
+    if normalized is None:
+        raise ApiError(UNKNOWN_EMOJI)
+    return ReactionEmoji(None, normalized)
 
 
-async def usable_emoji(here: InChannel, emoji_id: int) -> ReactionEmoji:
+async def usable_emoji(scope: ChannelScope, emoji_id: int) -> ReactionEmoji:
     """Return a custom emoji if the caller may use it here; refuse with 10014 otherwise."""
-    assert here.member is not None
-    emoji = here.snapshot.emojis.get(emoji_id)
-    roles = here.member.roles
+    assert scope.member is not None
+    emoji = scope.snapshot.emojis.get(emoji_id)
+    roles = scope.member.roles
     if emoji is None:
-        emoji = await here.world.directory.emoji(emoji_id)
+        emoji = await scope.runtime.metadata.emoji(emoji_id)
         if emoji is None:
-            return await _own_emoji(here, emoji_id)
-        home = await here.world.home(emoji.guild_id)
-        member = None if home.snapshot is None else home.snapshot.members.get(here.member.user_id)
+            return await _application_emoji(scope, emoji_id)
+        aggregate = await scope.runtime.load_aggregate(emoji.guild_id)
+        member = (
+            None
+            if aggregate.snapshot is None
+            else aggregate.snapshot.members.get(scope.member.user_id)
+        )
         if member is None:
-            raise Refused(UNKNOWN_EMOJI)
+            raise ApiError(UNKNOWN_EMOJI)
         roles = member.roles
-        here.require(P.USE_EXTERNAL_EMOJIS)
+        scope.require(P.USE_EXTERNAL_EMOJIS)
     if not emoji.available or (emoji.roles and not {*emoji.roles} & {*roles}):
-        raise Refused(UNKNOWN_EMOJI)
+        raise ApiError(UNKNOWN_EMOJI)
     return ReactionEmoji(emoji.id, emoji.name, emoji.animated)
 
 
-async def _own_emoji(here: InChannel, emoji_id: int) -> ReactionEmoji:
+async def _application_emoji(scope: ChannelScope, emoji_id: int) -> ReactionEmoji:
     """Return an emoji of the calling bot's application, which needs no permission."""
-    emoji = await here.world.directory.application_emoji(emoji_id)
-    if emoji is None or emoji.application_id != here.who.user_id:
-        raise Refused(UNKNOWN_EMOJI)
+    emoji = await scope.runtime.metadata.get_application_emoji(emoji_id)
+    if emoji is None or emoji.application_id != scope.caller.user_id:
+        raise ApiError(UNKNOWN_EMOJI)
     return ReactionEmoji(emoji.id, emoji.name, emoji.animated)
 
 
 async def _emoji_on_message(
-    here: InChannel, message_id: int, emoji: ReactionEmoji
+    scope: ChannelScope, message_id: int, emoji: ReactionEmoji
 ) -> ReactionEmoji:
     """Return the emoji as the message shows it; refuse with 10008 if there is no such message."""
-    message_of(here, message_id)
+    require_message(scope, message_id)
     if emoji.id is None:
         return emoji
-    return await _existing(here, message_id, emoji) or emoji
+    return await _find_existing_emoji(scope, message_id, emoji) or emoji
 
 
-async def _existing(here: InChannel, message_id: int, emoji: ReactionEmoji) -> ReactionEmoji | None:
+async def _find_existing_emoji(
+    scope: ChannelScope, message_id: int, emoji: ReactionEmoji
+) -> ReactionEmoji | None:
     """Return a guild's emoji as the message shows it, or None if nobody has reacted with it."""
-    attached = await here.world.log.attached(here.channel.id, [message_id], 0)
+    attached = await scope.runtime.log.load_marks(scope.channel.id, [message_id], 0)
     for tally in attached[message_id].tallies if message_id in attached else ():
         if tally.name == emoji.mark:
-            return emoji_of(tally.name, tally.label, here.snapshot.emojis)
+            return emoji_from_mark(tally.name, tally.label, scope.snapshot.emojis)
     return None

@@ -8,68 +8,84 @@ from collections.abc import Sequence
 import msgspec
 from msgspec import UNSET
 
-from hearth.actions.messages.reading import load_named, readable, reads_content, referenced_by, show
-from hearth.core.errors import INDEX_NOT_READY, MISSING_ACCESS, Refused
-from hearth.core.events.threads import shown_thread
-from hearth.core.limits import Rate
-from hearth.core.models.channels import FORUMS, Channel
-from hearth.core.models.messages import Message
-from hearth.core.models.search import (
+from hearth.actions.messages.render import (
+    can_read_content,
+    get_referenced_message,
+    load_message_users,
+    render_message,
+    try_decode_message,
+)
+from hearth.core.cluster.jobs import NoJobWorkerError
+from hearth.core.errors import INDEX_NOT_READY, MISSING_ACCESS, ApiError
+from hearth.core.guilds.channels import FORUM_TYPES, Channel
+from hearth.core.messages.log import MessageMarks
+from hearth.core.messages.models import Message
+from hearth.core.messages.search.index import build_criteria
+from hearth.core.messages.search.models import (
     ChannelSearchQuery,
     FoundMessageObject,
-    FoundObject,
     GuildSearchQuery,
-    Hits,
+    SearchHits,
+    SearchResultsObject,
 )
-from hearth.core.models.threads import own_memberships
 from hearth.core.operations import operation
 from hearth.core.permissions import P
-from hearth.core.ports.helpers import NoHelper
-from hearth.core.ports.message_log import Attached
-from hearth.core.search import wanted
-from hearth.core.thread_access import moderates, visible_threads
-from hearth.world.scopes import AsOperator, InGuild, InMessages
-from hearth.world.world import World
+from hearth.core.rate_limits import Rate
+from hearth.core.threads.access import can_view_private_threads, visible_threads
+from hearth.core.threads.events import render_thread
+from hearth.core.threads.models import own_memberships
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import GuildScope, MessageScope, OperatorScope
 
-RETRY_S = 5
+RETRY_AFTER_S = 5
 
-BEHIND_S = 10.0
+MAX_INDEX_LAG_S = 10.0
 """If messages older than this are missing in the index, a search is refused with 202."""
 
 
 @operation("GET", "/guilds/{guild_id}/messages/search", rate=Rate(10, per=10))
-async def guild_search(here: InGuild, query: GuildSearchQuery) -> FoundObject:
+async def guild_search(scope: GuildScope, query: GuildSearchQuery) -> SearchResultsObject:
     """Search the channels and threads that the caller may read; 202 if the index is not ready."""
     channels = [
         channel
-        for channel in here.snapshot.channels.values()
+        for channel in scope.snapshot.channels.values()
         if (query.include_nsfw or not channel.nsfw)
-        and here.permissions_in(channel) & P.READ_MESSAGE_HISTORY
-        and here.has_message_access(channel)
+        and scope.permissions_in(channel) & P.READ_MESSAGE_HISTORY
+        and scope.has_message_access(channel)
     ]
-    ids = [each.id for each in channels]
-    asked = None if query.channel_id is None else set(query.channel_id)
-    if asked is None or not asked <= here.snapshot.channels.keys():
-        ids += await _thread_ids(here, channels)
-    if asked is not None:
-        ids = [i for i in ids if i in asked]
+    ids = [channel.id for channel in channels]
+    requested = None if query.channel_id is None else set(query.channel_id)
+    if requested is None or not requested <= scope.snapshot.channels.keys():
+        ids += await _visible_thread_ids(scope, channels)
+    if requested is not None:
+        ids = [i for i in ids if i in requested]
         # A forum stands for its posts.
-        if forums := [each for each in channels if each.id in asked and each.type in FORUMS]:
-            ids += [i for i in await _thread_ids(here, forums) if i not in asked]
-    return await _search(here, query, ids)
+        if forums := [
+            channel
+            for channel in channels
+            if channel.id in requested and channel.type in FORUM_TYPES
+        ]:
+            ids += [i for i in await _visible_thread_ids(scope, forums) if i not in requested]
+    return await _search(scope, query, ids)
 
 
-async def _thread_ids(here: InGuild, parents: list[Channel]) -> list[int]:
+async def _visible_thread_ids(scope: GuildScope, parents: list[Channel]) -> list[int]:
     """Return the active and archived threads of some channels that the caller sees."""
-    snapshot, member = here.snapshot, here.member
-    parent_ids = {each.id for each in parents}
-    active = [each for each in snapshot.threads.values() if each.channel.parent_id in parent_ids]
+    snapshot, member = scope.snapshot, scope.member
+    parent_ids = {parent.id for parent in parents}
+    active = [
+        thread for thread in snapshot.threads.values() if thread.channel.parent_id in parent_ids
+    ]
     if member is not None:
         active = visible_threads(snapshot, member, active)
-    moderated = [each.id for each in parents if not member or moderates(snapshot, member, each)]
+    moderated = [
+        parent.id
+        for parent in parents
+        if not member or can_view_private_threads(snapshot, member, parent)
+    ]
     # A capped bot sees a private thread only together with its sponsor.
-    me = 0 if here.who.user_id in snapshot.sponsors() else here.who.user_id
-    archived = await here.world.directory.archived_thread_ids(parent_ids, moderated, me)
+    caller_id = 0 if scope.caller.user_id in snapshot.sponsors() else scope.caller.user_id
+    archived = await scope.runtime.metadata.archived_thread_ids(parent_ids, moderated, caller_id)
     return [*(each.channel.id for each in active), *archived]
 
 
@@ -79,53 +95,59 @@ async def _thread_ids(here: InGuild, parents: list[Channel]) -> list[int]:
     needs=P.READ_MESSAGE_HISTORY,
     rate=Rate(10, per=10),
 )
-async def channel_search(here: InMessages, query: ChannelSearchQuery) -> FoundObject:
+async def channel_search(scope: MessageScope, query: ChannelSearchQuery) -> SearchResultsObject:
     """Search one channel; 202 means that the index is not ready."""
-    return await _search(here, query, [here.channel.id])
+    return await _search(scope, query, [scope.channel.id])
 
 
-async def _search(here: InGuild, query: ChannelSearchQuery, channels: Sequence[int]) -> FoundObject:
+async def _search(
+    scope: GuildScope, query: ChannelSearchQuery, channels: Sequence[int]
+) -> SearchResultsObject:
     # A bot that may not read messages must not learn their words by searching.
-    if not reads_content(here):
-        raise Refused(MISSING_ACCESS)
-    world = here.world
-    search, indexing = world.search, world.indexing
+    if not can_read_content(scope):
+        raise ApiError(MISSING_ACCESS)
+    runtime = scope.runtime
+    search, indexing = runtime.search.index, runtime.search
     if search is None:
-        raise Refused(INDEX_NOT_READY, {"documents_indexed": 0, "retry_after": RETRY_S})
-    if not indexing.ready or indexing.behind_s(world.clock.now()) > BEHIND_S:
+        raise ApiError(INDEX_NOT_READY, {"documents_indexed": 0, "retry_after": RETRY_AFTER_S})
+    if not indexing.ready or indexing.lag_s(runtime.clock.now()) > MAX_INDEX_LAG_S:
         indexed = await search.count()
-        raise Refused(INDEX_NOT_READY, {"documents_indexed": indexed, "retry_after": RETRY_S})
-    asked = wanted(query, here.home.key, channels)
-    hits = Hits((), 0)
-    if asked is not None:
+        raise ApiError(
+            INDEX_NOT_READY, {"documents_indexed": indexed, "retry_after": RETRY_AFTER_S}
+        )
+    requested = build_criteria(query, scope.aggregate.id, channels)
+    hits = SearchHits((), 0)
+    if requested is not None:
         try:
-            hits = await world.helpers.find(asked, indexing.row, here.who.user_id)
-        except NoHelper:
-            hits = await search.find(asked)
+            hits = await runtime.job_dispatcher.find(requested, indexing.row, scope.caller.user_id)
+        except NoJobWorkerError:
+            hits = await search.find(requested)
     ids = sorted({channel_id for channel_id, _ in hits.found})
-    snapshot = await world.threads.including(here.snapshot, ids)
+    snapshot = await runtime.archived_threads.extend_snapshot(scope.snapshot, ids)
     threads = [thread for thread in map(snapshot.thread, ids) if thread is not None]
-    return FoundObject(
-        threads=[shown_thread(here.home, each) for each in threads],
-        members=own_memberships(threads, here.who.user_id),
-        messages=await _shown(here, hits),
+    return SearchResultsObject(
+        threads=[render_thread(scope.aggregate, thread) for thread in threads],
+        members=own_memberships(threads, scope.caller.user_id),
+        messages=await _render_hits(scope, hits),
         total_results=hits.total,
-        doing_deep_historical_index=indexing.renewing,
+        doing_deep_historical_index=indexing.reindexing,
     )
 
 
-async def _shown(here: InGuild, hits: Hits) -> list[tuple[FoundMessageObject]]:
+async def _render_hits(scope: GuildScope, hits: SearchHits) -> list[tuple[FoundMessageObject]]:
     """Return the messages of a page, without those that were deleted in the meantime."""
-    world, me = here.world, here.who.user_id
-    records = [readable(world.log.get(*place)) for place in hits.found]
+    runtime, caller_id = scope.runtime, scope.caller.user_id
+    records = [try_decode_message(runtime.log.get(*key)) for key in hits.found]
     messages = [message for message in records if message is not None]
-    referenced = {each.id: referenced_by(here, each) for each in messages}
-    attached: dict[int, Attached] = {}
-    for channel_id in {each.channel_id for each in messages}:
+    referenced = {message.id: get_referenced_message(scope, message) for message in messages}
+    attached: dict[int, MessageMarks] = {}
+    for channel_id in {message.channel_id for message in messages}:
         ids = _with_referenced(messages, channel_id)
-        attached |= await world.log.attached(channel_id, ids, me, cold=True)
-    await load_named(world, [*messages, *referenced.values()])
-    return [(_found(here, message, referenced[message.id], attached),) for message in messages]
+        attached |= await runtime.log.load_marks(channel_id, ids, caller_id, cold=True)
+    await load_message_users(runtime, [*messages, *referenced.values()])
+    return [
+        (_render_hit(scope, message, referenced[message.id], attached),) for message in messages
+    ]
 
 
 def _with_referenced(messages: Sequence[Message], channel_id: int) -> list[int]:
@@ -138,38 +160,41 @@ def _with_referenced(messages: Sequence[Message], channel_id: int) -> list[int]:
     return sorted(ids)
 
 
-def _found(
-    here: InGuild, message: Message, referenced: Message | None, attached: dict[int, Attached]
+def _render_hit(
+    scope: GuildScope,
+    message: Message,
+    referenced: Message | None,
+    attached: dict[int, MessageMarks],
 ) -> FoundMessageObject:
-    shown = show(here, message, referenced, attached, whole=True)
-    shown.reactions = UNSET
-    return FoundMessageObject(**msgspec.structs.asdict(shown))
+    rendered = render_message(scope, message, referenced, attached, full_content=True)
+    rendered.reactions = UNSET
+    return FoundMessageObject(**msgspec.structs.asdict(rendered))
 
 
 # For the operator
 
 
-class Rebuilding(msgspec.Struct):
+class IndexRebuildResult(msgspec.Struct):
     """The number of messages that the index had before."""
 
     documents: int
 
 
 @operation(name="rebuild_search")
-async def rebuild_search(here: AsOperator) -> Rebuilding:
+async def rebuild_search(scope: OperatorScope) -> IndexRebuildResult:
     """Clear the search index. The server rebuilds it at once, or at its next start."""
-    await here.world.helpers.clear_search()
-    return Rebuilding(await clear(here.world))
+    await scope.runtime.job_dispatcher.clear_search()
+    return IndexRebuildResult(await clear_search_index(scope.runtime))
 
 
-async def clear(world: World) -> int:
+async def clear_search_index(runtime: Runtime) -> int:
     """Clear the index and wake its consumer, which rebuilds it; return the number of messages."""
-    if world.search is None:
+    if runtime.search.index is None:
         return 0
-    async with world.indexing.turn:
-        documents = await world.search.count()
-        world.indexing.ready = False
-        await world.search.clear()
-    for hook in world.logged_hooks:
+    async with runtime.search.lock:
+        documents = await runtime.search.index.count()
+        runtime.search.ready = False
+        await runtime.search.index.clear()
+    for hook in runtime.after_batch_hooks:
         hook()
     return documents

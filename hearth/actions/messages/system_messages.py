@@ -1,15 +1,15 @@
 """Writes system messages, such as "pinned a message" or the record of a call."""
 
-from hearth.core.events.messages import MessageCreate
-from hearth.core.models.messages import CallRecord, Message, MessageReference, MessageType
-from hearth.core.ports.message_log import Entry, Kind
-from hearth.core.record import encode
-from hearth.world.rollback import best_effort
-from hearth.world.scopes import InChannel
+from hearth.core.messages.events import MessageCreate
+from hearth.core.messages.log import EntryKind, LogEntry
+from hearth.core.messages.models import CallRecord, Message, MessageReference, MessageType
+from hearth.core.messages.record import encode_record
+from hearth.runtime.rollback import best_effort
+from hearth.runtime.scopes import ChannelScope
 
 
 async def write_system_message(
-    here: InChannel,
+    scope: ChannelScope,
     kind: MessageType,
     *,
     content: str = "",
@@ -23,9 +23,9 @@ async def write_system_message(
     The message only announces a change, so a storage failure does not refuse the call.
     """
     message = Message(
-        id=here.world.make_id(),
-        channel_id=here.channel.id,
-        author_id=here.who.user_id,
+        id=scope.runtime.make_id(),
+        channel_id=scope.channel.id,
+        author_id=scope.caller.user_id,
         type=kind,
         content=content,
         mention_everyone=everyone,
@@ -33,7 +33,7 @@ async def write_system_message(
         reference=reference,
         call=call,
     )
-    entry = Entry(Kind.CREATE, message.channel_id, message.id, encode(message))
+    entry = LogEntry(EntryKind.CREATE, message.channel_id, message.id, encode_record(message))
     with best_effort("system message"):
-        await here.world.post(here.home, entry, MessageCreate(message))
+        await scope.runtime.append(scope.aggregate, entry, MessageCreate(message))
     return message.id

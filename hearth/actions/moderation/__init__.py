@@ -1,1 +1,1 @@
-"""The moderators' desk: members, automod, raids, reports, and taking actions back."""
+"""Moderation tools: member search, automod, raid protection, reports and undo."""

@@ -5,7 +5,7 @@ from contextlib import suppress
 
 from msgspec.structs import replace
 
-from hearth.actions.moderation.reports import my_report_object, person
+from hearth.actions.moderation.reports import my_report_object, optional_user_object
 from hearth.core.errors import (
     CASE_DECIDED,
     NO_APPEAL,
@@ -13,17 +13,16 @@ from hearth.core.errors import (
     UNKNOWN_BAN,
     UNKNOWN_CASE,
     USERS_ONLY,
-    Refused,
+    ApiError,
     invalid_form,
 )
-from hearth.core.events.automod import AppealsUpdate, CasesUpdate
 from hearth.core.events.base import Event
-from hearth.core.events.guilds import GuildBanRemove
+from hearth.core.guilds.audit_log import AuditAction
+from hearth.core.guilds.bans import Ban
+from hearth.core.guilds.events import GuildBanRemove
 from hearth.core.ids import MAX_ID
-from hearth.core.limits import Rate
-from hearth.core.models.audit import AuditAction
-from hearth.core.models.bans import Ban
-from hearth.core.models.reports import (
+from hearth.core.moderation.events import AppealsUpdate, CasesUpdate
+from hearth.core.moderation.reports.models import (
     OPEN,
     Appeal,
     AppealCreate,
@@ -36,29 +35,30 @@ from hearth.core.models.reports import (
     Report,
     case_fields,
 )
-from hearth.core.models.users import user_object
 from hearth.core.operations import OPERATIONS, SYSTEM, operation
-from hearth.core.patch import Change
+from hearth.core.patch import FieldChange
 from hearth.core.permissions import P
-from hearth.world.gate import call
-from hearth.world.scopes import AsPerson, Audit, InGuild
-from hearth.world.world import World
+from hearth.core.rate_limits import Rate
+from hearth.core.users.models import user_object
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import AuditDraft, GuildScope, HumanScope
 
-AGAIN_MS = 30 * 24 * 3_600_000
+APPEAL_COOLDOWN_MS = 30 * 24 * 3_600_000
 """Time after a denial from which a person can appeal again."""
 
 ACCEPTED, DENIED = "accepted", "denied"
 
 
-class AtGuild(InGuild):
+class NonMemberScope(GuildScope):
     """For people outside the guild `guild_id`. They have no permissions there."""
 
-    def admit(self) -> None:
-        if self.who.kind != "user":
-            raise Refused(USERS_ONLY if self.who.kind == "bot" else UNAUTHORIZED)
-        snapshot = self.home.snapshot
+    def authorize(self) -> None:
+        if self.caller.kind != "user":
+            raise ApiError(USERS_ONLY if self.caller.kind == "bot" else UNAUTHORIZED)
+        snapshot = self.aggregate.snapshot
         if snapshot is None or snapshot.guild is None:
-            raise Refused(UNKNOWN_BAN)
+            raise ApiError(UNKNOWN_BAN)
         self.snapshot, self.member, self._permissions = snapshot, None, 0
 
 
@@ -66,31 +66,36 @@ class AtGuild(InGuild):
 
 
 @operation("GET", "/users/@me/cases", rate=Rate(20, per=10))
-async def get_my_cases(here: AsPerson) -> MyCasesObject:
+async def get_my_cases(scope: HumanScope) -> MyCasesObject:
     """Return the caller's reports with their outcomes, and bans with their appeals."""
-    return await cases_of(here.world, here.who.user_id)
+    return await get_user_cases(scope.runtime, scope.caller.user_id)
 
 
-async def cases_of(world: World, user_id: int) -> MyCasesObject:
+async def get_user_cases(runtime: Runtime, user_id: int) -> MyCasesObject:
     """Return a person's reports and bans. A ban that an appeal has lifted stays for 30 days."""
-    directory, wall_ms = world.directory, world.wall_ms()
-    reports, bans = await directory.reports_by(user_id), await directory.bans_of(user_id)
-    appeals = await directory.appeals_by(user_id)
-    banned = {each.guild_id for each in bans}
+    metadata, wall_ms = runtime.metadata, runtime.wall_ms()
+    reports, bans = (
+        await metadata.list_reports_by_user(user_id),
+        await metadata.list_user_bans(user_id),
+    )
+    appeals = await metadata.list_appeals_by_user(user_id)
+    banned = {ban.guild_id for ban in bans}
     lifted = {
-        each.guild_id: each
-        for each in reversed(appeals)
-        if each.state == ACCEPTED and each.guild_id not in banned
-        if not each.seen or (each.decided_at_ms or 0) > wall_ms - AGAIN_MS
+        appeal.guild_id: appeal
+        for appeal in reversed(appeals)
+        if appeal.state == ACCEPTED and appeal.guild_id not in banned
+        if not appeal.seen or (appeal.decided_at_ms or 0) > wall_ms - APPEAL_COOLDOWN_MS
     }
-    reported_in = {each.guild_id for each in reports if each.guild_id}
-    names = await directory.guild_names([*reported_in, *banned, *lifted])
-    shown = [
+    reported_in = {report.guild_id for report in reports if report.guild_id}
+    names = await metadata.get_guild_names([*reported_in, *banned, *lifted])
+    entries = [
         *((None, each.guild_id, each) for each in lifted.values()),
-        *((ban, ban.guild_id, _newest(appeals, ban)) for ban in bans),
+        *((ban, ban.guild_id, _latest_appeal(appeals, ban)) for ban in bans),
     ]
     return MyCasesObject(
-        reports=[my_report_object(each, names.get(each.guild_id or 0, "")) for each in reports],
+        reports=[
+            my_report_object(report, names.get(report.guild_id or 0, "")) for report in reports
+        ],
         bans=[
             MyBanObject(
                 guild_id=str(guild_id),
@@ -100,57 +105,64 @@ async def cases_of(world: World, user_id: int) -> MyCasesObject:
                 appeal=None if appeal is None else my_appeal_object(appeal),
                 can_appeal=ban is not None and _can_appeal(appeal, wall_ms),
             )
-            for ban, guild_id, appeal in shown
+            for ban, guild_id, appeal in entries
         ],
     )
 
 
 @operation("POST", "/users/@me/cases/ack", rate=Rate(20, per=10))
-async def ack_my_cases(here: AsPerson) -> None:
+async def ack_my_cases(scope: HumanScope) -> None:
     """Mark the outcomes of the caller's reports and appeals as read."""
-    world, me = here.world, here.who.user_id
-    unseen = await _unseen(world, me)
+    runtime, me = scope.runtime, scope.caller.user_id
+    unseen = await _list_unseen(runtime, me)
     if direct := [replace(case, seen=True) for case in unseen if case.guild_id is None]:
-        await world.write(direct)
+        await runtime.write(direct)
     for guild_id in {case.guild_id for case in unseen if case.guild_id}:
-        with suppress(Refused):  # The guild was deleted meanwhile. Or the outcome stays unread.
-            at = {"guild_id": guild_id, "user_id": me}
-            await call(world, OPERATIONS["mark_cases_seen"], SYSTEM, at)
+        with suppress(ApiError):  # The guild was deleted meanwhile. Or the outcome stays unread.
+            params = {"guild_id": guild_id, "user_id": me}
+            await dispatch(runtime, OPERATIONS["mark_cases_seen"], SYSTEM, params)
     if unseen:
-        here.tell([CasesUpdate(me)])
+        scope.publish([CasesUpdate(me)])
 
 
 @operation(name="mark_cases_seen", commits=True)
-async def mark_cases_seen(here: InGuild, user_id: int) -> None:
+async def mark_cases_seen(scope: GuildScope, user_id: int) -> None:
     """Mark a person's outcomes in one guild as read, under the lock that decisions take."""
-    unseen = await _unseen(here.world, user_id)
-    await here.world.write([replace(e, seen=True) for e in unseen if e.guild_id == here.guild.id])
+    unseen = await _list_unseen(scope.runtime, user_id)
+    await scope.runtime.write(
+        [replace(e, seen=True) for e in unseen if e.guild_id == scope.guild.id]
+    )
 
 
-async def _unseen(world: World, user_id: int) -> list[Report | Appeal]:
-    cases = [*await world.directory.reports_by(user_id), *await world.directory.appeals_by(user_id)]
-    return [each for each in cases if each.state != OPEN and not each.seen]
+async def _list_unseen(runtime: Runtime, user_id: int) -> list[Report | Appeal]:
+    cases = [
+        *await runtime.metadata.list_reports_by_user(user_id),
+        *await runtime.metadata.list_appeals_by_user(user_id),
+    ]
+    return [case for case in cases if case.state != OPEN and not case.seen]
 
 
 @operation("POST", "/guilds/{guild_id}/appeals", commits=True, rate=Rate(5, per=60))
-async def appeal_ban(here: AtGuild, body: AppealCreate) -> MyAppealObject:
+async def appeal_ban(scope: NonMemberScope, body: AppealCreate) -> MyAppealObject:
     """Ask a guild's moderators to lift the caller's ban."""
-    world, me = here.world, here.who.user_id
-    bans = await world.directory.bans_among(here.guild.id, [me])
+    runtime, me = scope.runtime, scope.caller.user_id
+    bans = await runtime.metadata.bans_for_users(scope.guild.id, [me])
     if not bans:
-        raise Refused(UNKNOWN_BAN)
-    if not _can_appeal(_newest(await world.directory.appeals_by(me), bans[0]), world.wall_ms()):
-        raise Refused(NO_APPEAL)
+        raise ApiError(UNKNOWN_BAN)
+    if not _can_appeal(
+        _latest_appeal(await runtime.metadata.list_appeals_by_user(me), bans[0]), runtime.wall_ms()
+    ):
+        raise ApiError(NO_APPEAL)
     if not (text := body.text.strip()):
         raise invalid_form((("text",), "BASE_TYPE_REQUIRED", "This field is required"))
     appeal = Appeal(
-        id=world.make_id(), guild_id=here.guild.id, user_id=me, ban_id=bans[0].id, text=text
+        id=runtime.make_id(), guild_id=scope.guild.id, user_id=me, ban_id=bans[0].id, text=text
     )
-    await here.commit(beside=[appeal], tell=[AppealsUpdate()])
+    await scope.commit(store_only=[appeal], events=[AppealsUpdate()])
     return my_appeal_object(appeal)
 
 
-def _newest(appeals: Sequence[Appeal], ban: Ban) -> Appeal | None:
+def _latest_appeal(appeals: Sequence[Appeal], ban: Ban) -> Appeal | None:
     """Return the last appeal against a ban, of a person's appeals."""
     return next((e for e in appeals if (e.guild_id, e.ban_id) == (ban.guild_id, ban.id)), None)
 
@@ -159,7 +171,7 @@ def _can_appeal(last: Appeal | None, wall_ms: int) -> bool:
     # After an accepted appeal, the ban stands only if somebody has undone the decision.
     if last is None or last.state == ACCEPTED:
         return True
-    return last.decided_at_ms is not None and last.decided_at_ms + AGAIN_MS <= wall_ms
+    return last.decided_at_ms is not None and last.decided_at_ms + APPEAL_COOLDOWN_MS <= wall_ms
 
 
 def my_appeal_object(appeal: Appeal) -> MyAppealObject:
@@ -171,71 +183,77 @@ def my_appeal_object(appeal: Appeal) -> MyAppealObject:
 
 
 @operation("GET", "/guilds/{guild_id}/appeals", needs=P.BAN_MEMBERS)
-async def list_appeals(here: InGuild, query: QueueQuery) -> list[AppealObject]:
+async def list_appeals(scope: GuildScope, query: QueueQuery) -> list[AppealObject]:
     """Return the open or decided appeals of a guild, the newest first."""
-    return await appeals_in(here.world, here.guild.id, query)
+    return await load_appeals(scope.runtime, scope.guild.id, query)
 
 
-async def appeals_in(world: World, guild_id: int | None, query: QueueQuery) -> list[AppealObject]:
+async def load_appeals(
+    runtime: Runtime, guild_id: int | None, query: QueueQuery
+) -> list[AppealObject]:
     """Return a page of the appeals of a guild, or of all guilds for None."""
     before = MAX_ID if query.before is None else query.before
-    return await _shown(
-        world, await world.directory.appeals(guild_id, query.limit, before, query.decided)
+    return await _serialize_appeals(
+        runtime, await runtime.metadata.list_appeals(guild_id, query.limit, before, query.decided)
     )
 
 
 @operation("PATCH", "/guilds/{guild_id}/appeals/{appeal_id}", needs=P.BAN_MEMBERS, commits=True)
-async def decide_appeal(here: InGuild, appeal_id: int, body: AppealDecision) -> AppealObject:
+async def decide_appeal(scope: GuildScope, appeal_id: int, body: AppealDecision) -> AppealObject:
     """Accept an appeal, which lifts the ban, or deny it. A denied appeal can still be accepted."""
-    world = here.world
-    appeal = await world.directory.appeal(appeal_id)
-    if appeal is None or appeal.guild_id != here.guild.id:
-        raise Refused(UNKNOWN_CASE)
-    ban = await _ban_of(world, appeal)
+    runtime = scope.runtime
+    appeal = await runtime.metadata.get_appeal(appeal_id)
+    if appeal is None or appeal.guild_id != scope.guild.id:
+        raise ApiError(UNKNOWN_CASE)
+    ban = await _get_active_ban(runtime, appeal)
     if ban is None or appeal.state in (ACCEPTED, body.state):
-        raise Refused(CASE_DECIDED)
-    if _newest(await world.directory.appeals_by(ban.user_id), ban) != appeal:
-        raise Refused(CASE_DECIDED)
+        raise ApiError(CASE_DECIDED)
+    if _latest_appeal(await runtime.metadata.list_appeals_by_user(ban.user_id), ban) != appeal:
+        raise ApiError(CASE_DECIDED)
     decided = replace(
         appeal,
         state=body.state,
         answer=body.answer.strip(),
-        moderator_id=here.who.user_id or None,
-        decided_at_ms=world.wall_ms(),
+        moderator_id=scope.caller.user_id or None,
+        decided_at_ms=runtime.wall_ms(),
         seen=False,
     )
-    await world.load_users([ban.user_id])
-    tell: list[Event] = [AppealsUpdate(), CasesUpdate(ban.user_id)]
+    await runtime.load_users([ban.user_id])
+    events: list[Event] = [AppealsUpdate(), CasesUpdate(ban.user_id)]
     if body.state == ACCEPTED:
         # Other processes need the user for GUILD_BAN_REMOVE.
-        here.tell((), save=[world.user(ban.user_id)])
-        here.reason = here.reason or "Appeal accepted"
-        audit = Audit(AuditAction.MEMBER_BAN_REMOVE, ban.user_id)
-        tell.append(GuildBanRemove(ban))
-        await here.commit(delete=[ban], beside=[decided], audit=[audit], tell=tell)
+        scope.publish((), save=[runtime.user(ban.user_id)])
+        scope.reason = scope.reason or "Appeal accepted"
+        audit = AuditDraft(AuditAction.MEMBER_BAN_REMOVE, ban.user_id)
+        events.append(GuildBanRemove(ban))
+        await scope.commit(delete=[ban], store_only=[decided], audit=[audit], events=events)
     else:
-        audit = Audit(AuditAction.MEMBER_UPDATE, ban.user_id, [Change("appeal", OPEN, DENIED)])
-        await here.commit(beside=[decided], audit=[audit], tell=tell)
-    return (await _shown(world, [decided]))[0]
+        audit = AuditDraft(
+            AuditAction.MEMBER_UPDATE, ban.user_id, [FieldChange("appeal", OPEN, DENIED)]
+        )
+        await scope.commit(store_only=[decided], audit=[audit], events=events)
+    return (await _serialize_appeals(runtime, [decided]))[0]
 
 
-async def _ban_of(world: World, appeal: Appeal) -> Ban | None:
+async def _get_active_ban(runtime: Runtime, appeal: Appeal) -> Ban | None:
     """Return the ban that an appeal is against, if it still stands."""
-    bans = await world.directory.bans_among(appeal.guild_id, [appeal.user_id])
-    return next((each for each in bans if each.id == appeal.ban_id), None)
+    bans = await runtime.metadata.bans_for_users(appeal.guild_id, [appeal.user_id])
+    return next((ban for ban in bans if ban.id == appeal.ban_id), None)
 
 
-async def _shown(world: World, appeals: Sequence[Appeal]) -> list[AppealObject]:
-    await world.load_users({i for each in appeals for i in (each.user_id, each.moderator_id) if i})
-    names = await world.directory.guild_names([*{each.guild_id for each in appeals}])
+async def _serialize_appeals(runtime: Runtime, appeals: Sequence[Appeal]) -> list[AppealObject]:
+    await runtime.load_users(
+        {i for appeal in appeals for i in (appeal.user_id, appeal.moderator_id) if i}
+    )
+    names = await runtime.metadata.get_guild_names([*{appeal.guild_id for appeal in appeals}])
     return [
         AppealObject(
-            **case_fields(each),
-            text=each.text,
-            user=user_object(world.user(each.user_id)),
-            moderator=person(world, each.moderator_id),
-            guild_name=names.get(each.guild_id, ""),
-            ban_reason=ban.reason if (ban := await _ban_of(world, each)) else None,
+            **case_fields(appeal),
+            text=appeal.text,
+            user=user_object(runtime.user(appeal.user_id)),
+            moderator=optional_user_object(runtime, appeal.moderator_id),
+            guild_name=names.get(appeal.guild_id, ""),
+            ban_reason=ban.reason if (ban := await _get_active_ban(runtime, appeal)) else None,
         )
-        for each in appeals
+        for appeal in appeals
     ]

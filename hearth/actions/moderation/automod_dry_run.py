@@ -4,47 +4,47 @@ import asyncio
 from collections.abc import Sequence
 from heapq import heapify, heappop, heappush
 
-from hearth.actions.messages.automod import invites_elsewhere
-from hearth.actions.messages.reading import all_readable, reads_content
-from hearth.actions.moderation.automod_rules import checked_words, new_rule
-from hearth.core.automod.rules import (
-    WITH_WORDS,
-    Catch,
-    catch_profile,
-    is_checked,
-    is_exempt,
-    match_post,
-    places_of,
-)
-from hearth.core.automod.spam import Post, Recent
-from hearth.core.automod.texts import Submission
-from hearth.core.automod.words import Words
-from hearth.core.errors import MISSING_ACCESS, Refused
+from hearth.actions.messages.automod import has_external_invite
+from hearth.actions.messages.render import can_read_content, decode_messages
+from hearth.actions.moderation.automod_rules import build_rule, compile_matcher
+from hearth.core.errors import MISSING_ACCESS, ApiError
+from hearth.core.guilds.channels import Channel
+from hearth.core.guilds.members import Member
 from hearth.core.ids import created_ms
-from hearth.core.limits import Rate
-from hearth.core.models.automod import (
+from hearth.core.messages.models import USER_MESSAGE_TYPES, Message
+from hearth.core.moderation.automod.keywords import KeywordMatcher
+from hearth.core.moderation.automod.models import (
+    AutomodDryRunObject,
     AutomodRule,
-    CatchObject,
-    DryRunObject,
     RuleCreate,
     Trigger,
+    ViolationObject,
 )
-from hearth.core.models.channels import Channel
-from hearth.core.models.members import Member
-from hearth.core.models.messages import WRITTEN, Message
-from hearth.core.models.users import User, user_object
+from hearth.core.moderation.automod.rules import (
+    KEYWORD_TRIGGERS,
+    Violation,
+    channel_ancestry,
+    is_exempt,
+    is_subject_to_automod,
+    match_post,
+    match_profile,
+)
+from hearth.core.moderation.automod.spam import AutomodPost, SpamDetector
+from hearth.core.moderation.automod.submission import Submission
 from hearth.core.operations import operation
 from hearth.core.permissions import P
-from hearth.core.text.parts import message_parts
-from hearth.world.scopes import InGuild
+from hearth.core.rate_limits import Rate
+from hearth.core.text.message_parts import message_parts
+from hearth.core.users.models import User, user_object
+from hearth.runtime.scopes import GuildScope
 
-MESSAGES = 1000
+SAMPLE_SIZE = 1000
 """Number of messages that a dry run reads."""
 
-MOST_SHOWN = 100
+MAX_LISTED_MATCHES = 100
 """Maximum catches in the reply."""
 
-_PAGE = 50
+_PAGE_SIZE = 50
 
 
 @operation(
@@ -53,121 +53,143 @@ _PAGE = 50
     needs=P.MANAGE_GUILD,
     rate=Rate(10, per=30),
 )
-async def dry_run_auto_moderation_rule(here: InGuild, body: RuleCreate) -> DryRunObject:
+async def dry_run_auto_moderation_rule(scope: GuildScope, body: RuleCreate) -> AutomodDryRunObject:
     """Run a rule over the last 1,000 messages that the caller may read, or over members' names."""
-    if not reads_content(here):
-        raise Refused(MISSING_ACCESS)
-    rule = new_rule(here, body)
-    words = await checked_words(rule)
+    if not can_read_content(scope):
+        raise ApiError(MISSING_ACCESS)
+    rule = build_rule(scope, body)
+    matcher = await compile_matcher(rule)
     if rule.trigger_type == Trigger.MEMBER_PROFILE:
-        return await _over_names(here, rule, words)
-    return await _over_messages(here, rule, words if rule.trigger_type in WITH_WORDS else None)
+        return await _scan_names(scope, rule, matcher)
+    return await _scan_messages(
+        scope, rule, matcher if rule.trigger_type in KEYWORD_TRIGGERS else None
+    )
 
 
-async def _over_messages(here: InGuild, rule: AutomodRule, words: Words | None) -> DryRunObject:
-    snapshot, wall_ms = here.snapshot, here.world.wall_ms()
-    channels = {each.id: each for each in _readable(here)}
-    messages = await _newest(here, list(channels))
-    await here.world.load_users({each.author_id for each in messages if each.via is None})
-    posts: list[tuple[Message, Post]] = []
+async def _scan_messages(
+    scope: GuildScope, rule: AutomodRule, matcher: KeywordMatcher | None
+) -> AutomodDryRunObject:
+    snapshot, wall_ms = scope.snapshot, scope.runtime.wall_ms()
+    channels = {each.id: each for each in _readable_channels(scope)}
+    messages = await _load_recent_messages(scope, list(channels))
+    await scope.runtime.load_users(
+        {message.author_id for message in messages if message.via is None}
+    )
+    posts: list[tuple[Message, AutomodPost]] = []
     for message in reversed(messages):
         # People who have left count as members without roles.
         member = snapshot.members.get(message.author_id) or Member(
             guild_id=rule.guild_id, user_id=message.author_id, joined_at_ms=created_ms(message.id)
         )
-        if message.via is not None or message.type not in WRITTEN:
+        if message.via is not None or message.type not in USER_MESSAGE_TYPES:
             continue
-        if not is_checked(snapshot, member, here.home.user(member.user_id), wall_ms):
+        if not is_subject_to_automod(
+            snapshot, member, scope.aggregate.user(member.user_id), wall_ms
+        ):
             continue
         submission = Submission(message_parts(message))
-        if is_exempt(rule, member, places_of(snapshot, channels[message.channel_id])):
+        if is_exempt(rule, member, channel_ancestry(snapshot, channels[message.channel_id])):
             continue
-        post = Post(
+        post = AutomodPost(
             submission=submission,
             author_id=member.user_id,
             joined_at_ms=member.joined_at_ms,
             channel_id=message.channel_id,
             wall_ms=created_ms(message.id),
             invites_elsewhere=rule.trigger_type == Trigger.SPAM
-            and await invites_elsewhere(here, submission),
+            and await has_external_invite(scope, submission),
         )
         posts.append((message, post))
-        await here.world.calls.share()
+        await scope.runtime.load.yield_if_due()
 
-    def match_all() -> list[tuple[Message, Catch]]:
-        recent = Recent()
+    def match_all() -> list[tuple[Message, Violation]]:
+        detector = SpamDetector()
         return [
-            (message, Catch(rule, match, post.submission.text))
+            (message, Violation(rule, match, post.submission.text))
             for message, post in posts
-            if (match := match_post(rule, words, recent, post)) is not None
+            if (match := match_post(rule, matcher, detector, post)) is not None
         ]
 
-    caught = await asyncio.to_thread(match_all)
-    shown = [
-        _shown(catch, here.home.user(message.author_id), message)
-        for message, catch in caught[::-1][:MOST_SHOWN]
+    violations = await asyncio.to_thread(match_all)
+    result = [
+        _serialize_violation(violation, scope.aggregate.user(message.author_id), message)
+        for message, violation in violations[::-1][:MAX_LISTED_MATCHES]
     ]
-    return DryRunObject(checked=len(messages), caught=len(caught), catches=shown)
+    return AutomodDryRunObject(checked=len(messages), caught=len(violations), catches=result)
 
 
-def _readable(here: InGuild) -> list[Channel]:
+def _readable_channels(scope: GuildScope) -> list[Channel]:
     """Return the channels and active threads whose history the caller may read."""
-    threads = (each.channel for each in here.snapshot.threads.values())
+    threads = (thread.channel for thread in scope.snapshot.threads.values())
     return [
         channel
-        for channel in (*here.snapshot.channels.values(), *threads)
-        if here.has_message_access(channel)
-        and here.permissions_in(channel) & P.READ_MESSAGE_HISTORY
+        for channel in (*scope.snapshot.channels.values(), *threads)
+        if scope.has_message_access(channel)
+        and scope.permissions_in(channel) & P.READ_MESSAGE_HISTORY
     ]
 
 
-async def _newest(here: InGuild, channel_ids: Sequence[int]) -> list[Message]:
+async def _load_recent_messages(scope: GuildScope, channel_ids: Sequence[int]) -> list[Message]:
     """Return the newest messages of some channels together, the newest first."""
-    log = here.world.log
+    log = scope.runtime.log
     # For each channel, the newest ID that is not taken yet; negative, for a heap of the highest.
-    heads = [(-last, each) for each in channel_ids if (last := log.last_id(each)) is not None]
+    heads = [
+        (-last, channel_id)
+        for channel_id in channel_ids
+        if (last := log.last_id(channel_id)) is not None
+    ]
     heapify(heads)
     pages: dict[int, list[Message]] = {}
     found: list[Message] = []
-    while heads and len(found) < MESSAGES:
+    while heads and len(found) < SAMPLE_SIZE:
         head, channel_id = heappop(heads)
         if page := pages.get(channel_id):
             found.append(page.pop())
             heappush(heads, (-page[-1].id if page else head + 1, channel_id))
-        elif page := all_readable(await log.page(channel_id, _PAGE, before=1 - head))[::-1]:
+        elif page := decode_messages(await log.page(channel_id, _PAGE_SIZE, before=1 - head))[::-1]:
             pages[channel_id] = page
             heappush(heads, (-page[-1].id, channel_id))
     return found
 
 
-async def _over_names(here: InGuild, rule: AutomodRule, words: Words) -> DryRunObject:
-    snapshot, wall_ms = here.snapshot, here.world.wall_ms()
+async def _scan_names(
+    scope: GuildScope, rule: AutomodRule, matcher: KeywordMatcher
+) -> AutomodDryRunObject:
+    snapshot, wall_ms = scope.snapshot, scope.runtime.wall_ms()
     members = list(snapshot.members.values())
 
-    def match_all() -> list[tuple[Member, Catch]]:
-        user = here.home.user
-        found = ((each, catch_profile(rule, words, each, user(each.user_id))) for each in members)
-        return [(member, catch) for member, catch in found if catch is not None]
+    def match_all() -> list[tuple[Member, Violation]]:
+        user = scope.aggregate.user
+        found = (
+            (member, match_profile(rule, matcher, member, user(member.user_id)))
+            for member in members
+        )
+        return [(member, violation) for member, violation in found if violation is not None]
 
-    caught = [
-        (member, catch)
-        for member, catch in await asyncio.to_thread(match_all)
+    violations = [
+        (member, violation)
+        for member, violation in await asyncio.to_thread(match_all)
         if not is_exempt(rule, member)
-        and is_checked(snapshot, member, here.home.user(member.user_id), wall_ms)
+        and is_subject_to_automod(snapshot, member, scope.aggregate.user(member.user_id), wall_ms)
     ]
-    caught.sort(key=lambda each: -each[0].joined_at_ms)
-    shown = [_shown(catch, here.home.user(each.user_id)) for each, catch in caught[:MOST_SHOWN]]
-    return DryRunObject(checked=len(members), caught=len(caught), catches=shown)
+    violations.sort(key=lambda each: -each[0].joined_at_ms)
+    result = [
+        _serialize_violation(violation, scope.aggregate.user(each.user_id))
+        for each, violation in violations[:MAX_LISTED_MATCHES]
+    ]
+    return AutomodDryRunObject(checked=len(members), caught=len(violations), catches=result)
 
 
-def _shown(catch: Catch, user: User, message: Message | None = None) -> CatchObject:
-    return CatchObject(
+def _serialize_violation(
+    violation: Violation, user: User, message: Message | None = None
+) -> ViolationObject:
+    return ViolationObject(
         user=user_object(user),
         channel_id=None if message is None else str(message.channel_id),
         message_id=None if message is None else str(message.id),
-        content=catch.text,
-        matched_keyword=catch.match.keyword,
-        matched_content=catch.match.content,
-        folded=catch.match.folded,
-        signs=catch.match.signs,
+        content=violation.text,
+        matched_keyword=violation.match.keyword,
+        matched_content=violation.match.content,
+        folded=violation.match.folded,
+        signs=violation.match.signs,
     )

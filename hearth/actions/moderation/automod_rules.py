@@ -8,21 +8,20 @@ import msgspec
 from msgspec import UNSET
 from msgspec.structs import replace
 
-from hearth.actions.guilds.members import SLICE
-from hearth.actions.messages.automod import profile_catch, with_hold
-from hearth.core.automod.patterns import BadPattern, compile_pattern, library
-from hearth.core.automod.words import Words
-from hearth.core.errors import UNKNOWN_RULE, Refused, invalid_form
-from hearth.core.events.automod import RuleCreated, RuleDeleted, RuleUpdated
+from hearth.actions.guilds.members import SEARCH_BATCH_SIZE
+from hearth.actions.messages.automod import find_profile_violation, with_hold
+from hearth.core.errors import UNKNOWN_RULE, ApiError, invalid_form
 from hearth.core.events.base import Event
-from hearth.core.events.guilds import GuildMemberUpdate
-from hearth.core.limits import Rate
-from hearth.core.models.audit import AuditAction
-from hearth.core.models.automod import (
-    ACTIONS_OF,
-    MOST_ALLOWED,
-    MOST_KEYWORD_RULES,
-    MOST_MENTIONS,
+from hearth.core.guilds.audit_log import AuditAction
+from hearth.core.guilds.channels import ChannelType
+from hearth.core.guilds.events import GuildMemberUpdate
+from hearth.core.guilds.members import Member
+from hearth.core.moderation.automod.keywords import KeywordMatcher
+from hearth.core.moderation.automod.models import (
+    ACTIONS_BY_TRIGGER,
+    MAX_ALLOW_LIST_SIZE,
+    MAX_KEYWORD_RULES,
+    MAX_MENTIONS,
     ActionType,
     AutomodRule,
     RuleCreate,
@@ -33,101 +32,104 @@ from hearth.core.models.automod import (
     TriggerMetadata,
     rule_object,
 )
-from hearth.core.models.channels import ChannelType
-from hearth.core.models.members import Member
+from hearth.core.moderation.automod.patterns import PatternError, compile_pattern, load_re2
+from hearth.core.moderation.events import RuleCreated, RuleDeleted, RuleUpdated
 from hearth.core.operations import operation
-from hearth.core.patch import Change
+from hearth.core.patch import FieldChange
 from hearth.core.permissions import P
-from hearth.core.wire import Problem
-from hearth.world.scopes import Audit, InGuild
+from hearth.core.rate_limits import Rate
+from hearth.core.validation import FormProblem
+from hearth.runtime.scopes import AuditDraft, GuildScope
 
-RULES = "/guilds/{guild_id}/auto-moderation/rules"
-RULE = RULES + "/{rule_id}"
+RULES_PATH = "/guilds/{guild_id}/auto-moderation/rules"
+RULE_PATH = RULES_PATH + "/{rule_id}"
 
-_CHANGES = Rate(20, per=10)
-_FOR_ALERTS = (ChannelType.GUILD_TEXT, ChannelType.GUILD_ANNOUNCEMENT)
+_WRITE_RATE = Rate(20, per=10)
+_ALERT_CHANNEL_TYPES = (ChannelType.GUILD_TEXT, ChannelType.GUILD_ANNOUNCEMENT)
 
 
-@operation("GET", RULES, needs=P.MANAGE_GUILD, anywhere=True)
-async def list_auto_moderation_rules(here: InGuild) -> list[RuleObject]:
+@operation("GET", RULES_PATH, needs=P.MANAGE_GUILD, anywhere=True)
+async def list_auto_moderation_rules(scope: GuildScope) -> list[RuleObject]:
     """Return the automod rules of a guild."""
-    return [rule_object(each) for each in here.snapshot.automod_rules.values()]
+    return [rule_object(rule) for rule in scope.snapshot.automod_rules.values()]
 
 
-@operation("GET", RULE, needs=P.MANAGE_GUILD, anywhere=True)
-async def get_auto_moderation_rule(here: InGuild, rule_id: int) -> RuleObject:
+@operation("GET", RULE_PATH, needs=P.MANAGE_GUILD, anywhere=True)
+async def get_auto_moderation_rule(scope: GuildScope, rule_id: int) -> RuleObject:
     """Return one automod rule."""
-    return rule_object(_rule(here, rule_id))
+    return rule_object(_get_rule(scope, rule_id))
 
 
-@operation("POST", RULES, needs=P.MANAGE_GUILD, commits=True, rate=_CHANGES)
-async def create_auto_moderation_rule(here: InGuild, body: RuleCreate) -> RuleObject:
+@operation("POST", RULES_PATH, needs=P.MANAGE_GUILD, commits=True, rate=_WRITE_RATE)
+async def create_auto_moderation_rule(scope: GuildScope, body: RuleCreate) -> RuleObject:
     """Create an automod rule. It does nothing until it is `enabled`."""
-    rule = new_rule(here, body)
-    most = MOST_KEYWORD_RULES if rule.trigger_type == Trigger.KEYWORD else 1
-    others = here.snapshot.automod_rules.values()
-    problems = list(_problems(here, None, rule, body))
-    if sum(each.trigger_type == rule.trigger_type for each in others) >= most:
-        text = f"Maximum number of rules with this trigger reached ({most})."
+    rule = build_rule(scope, body)
+    limit = MAX_KEYWORD_RULES if rule.trigger_type == Trigger.KEYWORD else 1
+    others = scope.snapshot.automod_rules.values()
+    problems = list(_rule_problems(scope, None, rule, body))
+    if sum(other.trigger_type == rule.trigger_type for other in others) >= limit:
+        text = f"Maximum number of rules with this trigger reached ({limit})."
         problems.append((("trigger_type",), "AUTO_MODERATION_MAX_RULES_OF_TYPE_EXCEEDED", text))
-    await checked_words(rule, problems)
-    await _commit(here, None, rule, AuditAction.AUTO_MODERATION_RULE_CREATE, RuleCreated(rule))
+    await compile_matcher(rule, problems)
+    await _commit(scope, None, rule, AuditAction.AUTO_MODERATION_RULE_CREATE, RuleCreated(rule))
     return rule_object(rule)
 
 
-@operation("PATCH", RULE, needs=P.MANAGE_GUILD, commits=True, rate=_CHANGES)
-async def update_auto_moderation_rule(here: InGuild, rule_id: int, body: RulePatch) -> RuleObject:
+@operation("PATCH", RULE_PATH, needs=P.MANAGE_GUILD, commits=True, rate=_WRITE_RATE)
+async def update_auto_moderation_rule(
+    scope: GuildScope, rule_id: int, body: RulePatch
+) -> RuleObject:
     """Change an automod rule. `trigger_metadata` and `actions` are replaced as a whole."""
-    before = _rule(here, rule_id)
-    after = _changed(before, body)
+    before = _get_rule(scope, rule_id)
+    after = _apply_fields(before, body)
     if body.name is not UNSET:
         after = replace(after, name=body.name)
-    problems = list(_problems(here, before, after, body))
+    problems = list(_rule_problems(scope, before, after, body))
     # A rule whose patterns have begun to fail can still be turned off.
     if body.trigger_metadata is not UNSET:
-        await checked_words(after, problems)
+        await compile_matcher(after, problems)
     elif problems:
         raise invalid_form(*problems)
     if after != before:
-        after = replace(after, editor_id=here.who.user_id)
+        after = replace(after, editor_id=scope.caller.user_id)
         action = AuditAction.AUTO_MODERATION_RULE_UPDATE
-        await _commit(here, before, after, action, RuleUpdated(after))
+        await _commit(scope, before, after, action, RuleUpdated(after))
     return rule_object(after)
 
 
-@operation("DELETE", RULE, needs=P.MANAGE_GUILD, commits=True, rate=_CHANGES)
-async def delete_auto_moderation_rule(here: InGuild, rule_id: int) -> None:
+@operation("DELETE", RULE_PATH, needs=P.MANAGE_GUILD, commits=True, rate=_WRITE_RATE)
+async def delete_auto_moderation_rule(scope: GuildScope, rule_id: int) -> None:
     """Delete an automod rule. Members whose names it blocked are free again."""
-    rule = _rule(here, rule_id)
-    await _commit(here, rule, None, AuditAction.AUTO_MODERATION_RULE_DELETE, RuleDeleted(rule))
+    rule = _get_rule(scope, rule_id)
+    await _commit(scope, rule, None, AuditAction.AUTO_MODERATION_RULE_DELETE, RuleDeleted(rule))
 
 
-def _rule(here: InGuild, rule_id: int) -> AutomodRule:
-    rule = here.snapshot.automod_rules.get(rule_id)
+def _get_rule(scope: GuildScope, rule_id: int) -> AutomodRule:
+    rule = scope.snapshot.automod_rules.get(rule_id)
     if rule is None:
-        raise Refused(UNKNOWN_RULE)
+        raise ApiError(UNKNOWN_RULE)
     return rule
 
 
-def new_rule(here: InGuild, body: RuleCreate) -> AutomodRule:
+def build_rule(scope: GuildScope, body: RuleCreate) -> AutomodRule:
     """Return the rule that a request describes, unchecked."""
     rule = AutomodRule(
-        id=here.world.make_id(),
-        guild_id=here.guild.id,
-        creator_id=here.who.user_id,
-        editor_id=here.who.user_id,
+        id=scope.runtime.make_id(),
+        guild_id=scope.guild.id,
+        creator_id=scope.caller.user_id,
+        editor_id=scope.caller.user_id,
         name=body.name,
         trigger_type=body.trigger_type,
     )
-    return _changed(rule, body)
+    return _apply_fields(rule, body)
 
 
-def _changed(rule: AutomodRule, body: RuleFields) -> AutomodRule:
+def _apply_fields(rule: AutomodRule, body: RuleFields) -> AutomodRule:
     values: dict[str, Any] = {}
     if body.trigger_metadata is not UNSET:
-        values |= _settings(rule.trigger_type, body.trigger_metadata or TriggerMetadata())
+        values |= _trigger_fields(rule.trigger_type, body.trigger_metadata or TriggerMetadata())
     if body.actions:
-        values["actions"] = tuple(each.stored() for each in body.actions)
+        values["actions"] = tuple(action.to_rule_action() for action in body.actions)
     if isinstance(body.enabled, bool):
         values["enabled"] = body.enabled
     if body.exempt_roles is not UNSET:
@@ -137,89 +139,95 @@ def _changed(rule: AutomodRule, body: RuleFields) -> AutomodRule:
     return replace(rule, **values)
 
 
-def _settings(trigger: int, given: TriggerMetadata) -> dict[str, Any]:
+def _trigger_fields(trigger: int, metadata: TriggerMetadata) -> dict[str, Any]:
     """Return the fields of a rule that its trigger takes from a request."""
     if trigger == Trigger.SPAM:
         return {}
     if trigger == Trigger.MENTION_SPAM:
-        limit = given.mention_total_limit
+        limit = metadata.mention_total_limit
         return {
-            "mention_limit": MOST_MENTIONS if limit is None else limit,
-            "mention_raids": bool(given.mention_raid_protection_enabled),
+            "mention_limit": MAX_MENTIONS if limit is None else limit,
+            "mention_raids": bool(metadata.mention_raid_protection_enabled),
         }
-    allowed = {"allow_list": tuple(given.allow_list or ())}
+    allowed = {"allow_list": tuple(metadata.allow_list or ())}
     if trigger == Trigger.KEYWORD_PRESET:
-        return {**allowed, "presets": tuple(dict.fromkeys(given.presets or ()))}
-    keywords, patterns = tuple(given.keyword_filter or ()), tuple(given.regex_patterns or ())
+        return {**allowed, "presets": tuple(dict.fromkeys(metadata.presets or ()))}
+    keywords, patterns = tuple(metadata.keyword_filter or ()), tuple(metadata.regex_patterns or ())
     return {**allowed, "keywords": keywords, "patterns": patterns}
 
 
 # Checks
 
 
-def _problems(
-    here: InGuild, before: AutomodRule | None, rule: AutomodRule, body: RuleCreate | RulePatch
-) -> Iterator[Problem]:
+def _rule_problems(
+    scope: GuildScope, before: AutomodRule | None, rule: AutomodRule, body: RuleCreate | RulePatch
+) -> Iterator[FormProblem]:
     """Yield what is wrong with a rule, apart from its patterns. A timeout needs its permission."""
     if before is None or rule != replace(before, enabled=False):
         # Turning a rule off is the one change that can time out nobody new.
-        here.require(P.MODERATE_MEMBERS if rule.action(ActionType.TIMEOUT) else 0)
+        scope.require(P.MODERATE_MEMBERS if rule.find_action(ActionType.TIMEOUT) else 0)
     if body.trigger_type not in (UNSET, rule.trigger_type):
         yield ("trigger_type",), "AUTO_MODERATION_TRIGGER_TYPE_FIXED", "Cannot be changed."
     if body.event_type not in (UNSET, rule.event_type):
         text = f"Must be {rule.event_type} for this trigger."
         yield ("event_type",), "AUTO_MODERATION_INVALID_EVENT_TYPE", text
-    if rule.trigger_type != Trigger.KEYWORD_PRESET and len(rule.allow_list) > MOST_ALLOWED:
-        text = f"Must be {MOST_ALLOWED} or fewer in length."
+    if rule.trigger_type != Trigger.KEYWORD_PRESET and len(rule.allow_list) > MAX_ALLOW_LIST_SIZE:
+        text = f"Must be {MAX_ALLOW_LIST_SIZE} or fewer in length."
         yield ("trigger_metadata", "allow_list"), "BASE_TYPE_MAX_LENGTH", text
     if body.actions:
-        yield from _action_problems(here, before, rule)
+        yield from _action_problems(scope, before, rule)
     # Roles and channels that were deleted may stay in a rule, because they can be restored.
     roles, channels = (before.exempt_roles, before.exempt_channels) if before else ((), ())
     for index, role_id in enumerate(body.exempt_roles or ()):
-        if role_id not in here.snapshot.roles and role_id not in roles:
+        if role_id not in scope.snapshot.roles and role_id not in roles:
             yield ("exempt_roles", index), "ROLE_UNKNOWN", f"Unknown role {role_id}."
     for index, channel_id in enumerate(body.exempt_channels or ()):
-        if here.snapshot.channel(channel_id) is None and channel_id not in channels:
+        if scope.snapshot.channel(channel_id) is None and channel_id not in channels:
             yield ("exempt_channels", index), "CHANNEL_UNKNOWN", f"Unknown channel {channel_id}."
 
 
 def _action_problems(
-    here: InGuild, before: AutomodRule | None, rule: AutomodRule
-) -> Iterator[Problem]:
+    scope: GuildScope, before: AutomodRule | None, rule: AutomodRule
+) -> Iterator[FormProblem]:
     seen: set[tuple[int, int | None]] = set()
     for index, action in enumerate(rule.actions):
-        if action.type not in ACTIONS_OF[rule.trigger_type]:
-            types = ", ".join(str(each.value) for each in ACTIONS_OF[rule.trigger_type])
+        if action.type not in ACTIONS_BY_TRIGGER[rule.trigger_type]:
+            types = ", ".join(str(each.value) for each in ACTIONS_BY_TRIGGER[rule.trigger_type])
             text = f"Value must be one of ({types}) for this trigger."
             yield ("actions", index, "type"), "BASE_TYPE_CHOICES", text
         elif (action.type, action.channel_id) in seen:
             text = "The set already contains this value"
             yield ("actions", index), "SET_TYPE_ALREADY_CONTAINS_VALUE", text
         elif action.channel_id is not None and not (before and action in before.actions):
-            channel = here.snapshot.channels.get(action.channel_id)
-            if not (channel and channel.type in _FOR_ALERTS and here.has_message_access(channel)):
+            channel = scope.snapshot.channels.get(action.channel_id)
+            if not (
+                channel
+                and channel.type in _ALERT_CHANNEL_TYPES
+                and scope.has_message_access(channel)
+            ):
                 path = ("actions", index, "metadata", "channel_id")
                 yield path, "CHANNEL_UNKNOWN", "Must be a text channel that you can see."
         seen.add((action.type, action.channel_id))
 
 
-async def checked_words(rule: AutomodRule, problems: Sequence[Problem] = ()) -> Words:
+async def compile_matcher(
+    rule: AutomodRule, problems: Sequence[FormProblem] = ()
+) -> KeywordMatcher:
     """Return the compiled words of a rule; refuse with `problems` and those of its patterns."""
 
-    def build() -> Words:
+    def build() -> KeywordMatcher:
         found = list(problems)
         path = ("trigger_metadata", "regex_patterns")
         for index, pattern in enumerate(rule.patterns):
             try:
                 compile_pattern(pattern)
-            except BadPattern as error:
+            except PatternError as error:
                 found.append(((*path, index), "AUTO_MODERATION_INVALID_REGEX", str(error)))
         if found:
             raise invalid_form(*found)
         try:
-            return Words(rule)
-        except library().error:
+            return KeywordMatcher(rule)
+        except load_re2().error:
             text = "These patterns are too large together. Use lower counts, or a second rule."
             raise invalid_form((path, "AUTO_MODERATION_INVALID_REGEX", text)) from None
 
@@ -230,7 +238,7 @@ async def checked_words(rule: AutomodRule, problems: Sequence[Problem] = ()) -> 
 
 
 async def _commit(
-    here: InGuild,
+    scope: GuildScope,
     before: AutomodRule | None,
     after: AutomodRule | None,
     action: AuditAction,
@@ -241,33 +249,35 @@ async def _commit(
     assert rule is not None
     members: list[Member] = []
     if rule.trigger_type == Trigger.MEMBER_PROFILE:
-        members = await _reviewed(here, [] if after is None else [after])
-    old, new = _audited(before), _audited(after)
-    await here.commit(
+        members = await _recheck_members(scope, [] if after is None else [after])
+    old, new = _audit_fields(before), _audit_fields(after)
+    await scope.commit(
         save=members if after is None else [after, *members],
         delete=[rule] if after is None else [],
         audit=[
-            Audit(action, rule.id, [Change(key, old.get(key), new.get(key)) for key in old | new])
+            AuditDraft(
+                action, rule.id, [FieldChange(key, old.get(key), new.get(key)) for key in old | new]
+            )
         ],
-        tell=[event, *(GuildMemberUpdate(each) for each in members)],
+        events=[event, *(GuildMemberUpdate(member) for member in members)],
     )
-    here.home.automod.forget(rule.id)
+    scope.aggregate.automod.evict(rule.id)
 
 
-def _audited(rule: AutomodRule | None) -> dict[str, Any]:
+def _audit_fields(rule: AutomodRule | None) -> dict[str, Any]:
     if rule is None:
         return {}
-    shown: dict[str, Any] = msgspec.to_builtins(rule_object(rule))
-    return {key: shown[key] for key in shown if key not in ("id", "guild_id", "creator_id")}
+    fields: dict[str, Any] = msgspec.to_builtins(rule_object(rule))
+    return {key: fields[key] for key in fields if key not in ("id", "guild_id", "creator_id")}
 
 
-async def _reviewed(here: InGuild, rules: Sequence[AutomodRule]) -> list[Member]:
+async def _recheck_members(scope: GuildScope, rules: Sequence[AutomodRule]) -> list[Member]:
     """Return the members whose hold changes under `rules`. No alerts: the dry run showed them."""
     changed: list[Member] = []
-    for number, member in enumerate(list(here.snapshot.members.values()), 1):
-        after = with_hold(member, await profile_catch(here, member, rules))
+    for number, member in enumerate(list(scope.snapshot.members.values()), 1):
+        after = with_hold(member, await find_profile_violation(scope, member, rules))
         if after != member:
             changed.append(after)
-        if number % (SLICE // 4) == 0:
+        if number % (SEARCH_BATCH_SIZE // 4) == 0:
             await asyncio.sleep(0)
     return changed

@@ -7,21 +7,22 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from hearth.actions.guilds.bans import remove_with_messages
-from hearth.actions.guilds.raid_alarm import (
-    is_alarmed,
-    meter_of,
-    normal_of,
+from hearth.actions.guilds.raid_detection import (
+    get_join_baseline,
+    get_join_meter,
+    is_raid_active,
     post_notice,
-    queue_of,
+    queued_members,
     raise_alarm,
 )
-from hearth.core.errors import MISSING_PERMISSIONS, Refused, invalid_form
-from hearth.core.events.guilds import GuildMemberUpdate, GuildUpdate
-from hearth.core.models.audit import AuditAction
-from hearth.core.models.guilds import Guild, incidents_object
-from hearth.core.models.members import Hold, Member, MemberObject, member_object
-from hearth.core.models.messages import Message, MessageType
-from hearth.core.models.raids import (
+from hearth.core.errors import MISSING_PERMISSIONS, ApiError, invalid_form
+from hearth.core.guilds.audit_log import AuditAction
+from hearth.core.guilds.events import GuildMemberUpdate, GuildUpdate
+from hearth.core.guilds.members import Hold, Member, MemberObject, member_object
+from hearth.core.guilds.models import Guild, incidents_object
+from hearth.core.messages.models import Message, MessageType
+from hearth.core.moderation.raid_detection import DAY_MS, HOUR_MS, MINUTE_MS
+from hearth.core.moderation.raids import (
     IncidentActions,
     IncidentsObject,
     QueueDecision,
@@ -30,22 +31,21 @@ from hearth.core.models.raids import (
     RaidProtectionPatch,
 )
 from hearth.core.operations import operation
-from hearth.core.patch import Change, changes
+from hearth.core.patch import FieldChange, diff_fields
 from hearth.core.permissions import P, outranks
-from hearth.core.raids import DAY_MS, HOUR_MS, MINUTE_MS
-from hearth.core.wire import parse_timestamp, timestamp
-from hearth.world.scopes import Audit, InGuild
+from hearth.core.serialization import parse_timestamp, timestamp
+from hearth.runtime.scopes import AuditDraft, GuildScope
 
-LONGEST_PAUSE_MS = DAY_MS + 5 * MINUTE_MS
+MAX_PAUSE_MS = DAY_MS + 5 * MINUTE_MS
 """Maximum length of a pause: a day, and some minutes for clients whose clock is ahead."""
 
-LOOK_BACK_MS = 10 * MINUTE_MS
+LOOKBACK_MS = 10 * MINUTE_MS
 """An alarm raised by hand also holds back the people who joined this long before."""
 
-CALM_MS = HOUR_MS
+ALARM_COOLDOWN_MS = HOUR_MS
 """Time without an alarm after a moderator has let the whole queue in."""
 
-_TIMES = {
+_TIMESTAMP_FIELDS = {
     "invites_disabled_until": "invites_disabled_until_ms",
     "dms_disabled_until": "dms_disabled_until_ms",
     "raid_protection_until": "raid_until_ms",
@@ -54,160 +54,170 @@ _TIMES = {
 
 
 @operation("PUT", "/guilds/{guild_id}/incident-actions", needs=P.MANAGE_GUILD, commits=True)
-async def update_guild_incident_actions(here: InGuild, body: IncidentActions) -> IncidentsObject:
+async def update_guild_incident_actions(
+    scope: GuildScope, body: IncidentActions
+) -> IncidentsObject:
     """Pause invites or DMs between members for up to a day, or end a pause with null.
 
     Resuming invites also ends a raid alarm. The queue stays until a moderator decides.
     """
-    before, now = here.guild, here.world.wall_ms()
+    before, now = scope.guild, scope.runtime.wall_ms()
     values: dict[str, Any] = {}
     for name in body.__struct_fields__:
         if (text := getattr(body, name)) is not UNSET:
             until_ms = (text and parse_timestamp(text)) or 0
-            if until_ms > now + LONGEST_PAUSE_MS:
+            if until_ms > now + MAX_PAUSE_MS:
                 message = "Must be at most 24 hours from now."
                 raise invalid_form(((name,), "DATE_TIME_TYPE_MAX", message))
-            values[_TIMES[name]] = until_ms if until_ms > now else None
+            values[_TIMESTAMP_FIELDS[name]] = until_ms if until_ms > now else None
     after = replace(before, **values)
     if "invites_disabled_until_ms" in values:
         if after.invites_disabled_until_ms is None:
-            after = _without_alarm(here, after)
+            after = _without_alarm(scope, after)
         elif after.invites_disabled_until_ms == before.raid_until_ms:
             # A client has sent back the time of the alarm, which the guild shows in this field.
             after = replace(after, invites_disabled_until_ms=before.invites_disabled_until_ms)
-    if await _save(here, after):
+    if await _save(scope, after):
         until_ms = max(after.invites_disabled_until_ms or 0, after.dms_disabled_until_ms or 0)
         if until_ms > now:
-            await _note(here, MessageType.GUILD_INCIDENT_ALERT_MODE_ENABLED, timestamp(until_ms))
+            await _post_safety_notice(
+                scope, MessageType.GUILD_INCIDENT_ALERT_MODE_ENABLED, timestamp(until_ms)
+            )
         else:
-            await _note(here, MessageType.GUILD_INCIDENT_ALERT_MODE_DISABLED)
-    shown = incidents_object(after)
-    return shown or IncidentsObject(invites_disabled_until=None, dms_disabled_until=None)
+            await _post_safety_notice(scope, MessageType.GUILD_INCIDENT_ALERT_MODE_DISABLED)
+    result = incidents_object(after)
+    return result or IncidentsObject(invites_disabled_until=None, dms_disabled_until=None)
 
 
 @operation("GET", "/guilds/{guild_id}/raid-protection")
-async def get_raid_protection(here: InGuild) -> RaidProtectionObject:
+async def get_raid_protection(scope: GuildScope) -> RaidProtectionObject:
     """Return the settings and the state of raid protection, with KICK_MEMBERS or MANAGE_GUILD."""
-    if not here.permissions & (P.KICK_MEMBERS | P.MANAGE_GUILD):
-        raise Refused(MISSING_PERMISSIONS)
-    return _shown(here)
+    if not scope.permissions & (P.KICK_MEMBERS | P.MANAGE_GUILD):
+        raise ApiError(MISSING_PERMISSIONS)
+    return _serialize_protection(scope)
 
 
 @operation("PATCH", "/guilds/{guild_id}/raid-protection", needs=P.MANAGE_GUILD, commits=True)
-async def update_raid_protection(here: InGuild, body: RaidProtectionPatch) -> RaidProtectionObject:
+async def update_raid_protection(
+    scope: GuildScope, body: RaidProtectionPatch
+) -> RaidProtectionObject:
     """Change the settings of raid protection, or raise or end the alarm by hand."""
-    guild, now = here.guild, here.world.wall_ms()
+    guild, now = scope.guild, scope.runtime.wall_ms()
     if body.enabled is not UNSET:
         guild = replace(guild, raid_protection=body.enabled)
     if body.joins_per_minute is not UNSET:
         guild = replace(guild, raid_limit=body.joins_per_minute)
-    await _save(here, _without_alarm(here, guild) if body.active is False else guild)
-    if body.active is True and not is_alarmed(guild, now):
-        await raise_alarm(here, meter_of(here).since(now - LOOK_BACK_MS), by_hand=True)
-    return _shown(here)
+    await _save(scope, _without_alarm(scope, guild) if body.active is False else guild)
+    if body.active is True and not is_raid_active(guild, now):
+        await raise_alarm(scope, get_join_meter(scope).joined_since(now - LOOKBACK_MS), manual=True)
+    return _serialize_protection(scope)
 
 
 @operation("GET", "/guilds/{guild_id}/raid-queue", needs=P.KICK_MEMBERS)
-async def list_raid_queue(here: InGuild) -> list[MemberObject]:
+async def list_raid_queue(scope: GuildScope) -> list[MemberObject]:
     """Return the members who wait in the queue, the earliest first."""
-    return [member_object(each, here.home.user(each.user_id)) for each in queue_of(here)]
+    return [
+        member_object(each, scope.aggregate.user(each.user_id)) for each in queued_members(scope)
+    ]
 
 
 @operation("POST", "/guilds/{guild_id}/raid-queue", needs=P.KICK_MEMBERS, commits=True)
-async def decide_raid_queue(here: InGuild, body: QueueDecision) -> QueueOutcome:
+async def decide_raid_queue(scope: GuildScope, body: QueueDecision) -> QueueOutcome:
     """Let members of the queue in, or remove them with their messages. Others are never touched.
 
     Letting the whole queue in ends the alarm. Banning also needs BAN_MEMBERS.
     """
     if body.action == "ban":
-        here.require(P.BAN_MEMBERS)
-    queue, now = queue_of(here), here.world.wall_ms()
-    named = None if body.user_ids is None else set(body.user_ids)
-    chosen = [each for each in queue if named is None or each.user_id in named]
+        scope.require(P.BAN_MEMBERS)
+    queue, now = queued_members(scope), scope.runtime.wall_ms()
+    user_ids = None if body.user_ids is None else set(body.user_ids)
+    selected = [each for each in queue if user_ids is None or each.user_id in user_ids]
     if body.action == "admit":
-        await _admit(here, chosen)
+        await _admit(scope, selected)
     else:
-        me = here.member
-        chosen = [each for each in chosen if me is None or outranks(here.snapshot, me, each)]
-        await remove_with_messages(here, chosen, ban=body.action == "ban")
-    for each in chosen:
-        meter_of(here).newcomers.pop(each.user_id, None)
-    guild = here.guild
-    if named is None and body.action == "admit" and is_alarmed(guild, now):
-        guild = replace(_without_alarm(here, guild), raid_counts_from_ms=now + CALM_MS)
-    elif not is_alarmed(guild, now):
-        guild = _without_alarm(here, guild)
-    await _save(here, guild)
-    if named is None and chosen:
+        me = scope.member
+        selected = [each for each in selected if me is None or outranks(scope.snapshot, me, each)]
+        await remove_with_messages(scope, selected, ban=body.action == "ban")
+    for each in selected:
+        get_join_meter(scope).newcomers.pop(each.user_id, None)
+    guild = scope.guild
+    if user_ids is None and body.action == "admit" and is_raid_active(guild, now):
+        guild = replace(_without_alarm(scope, guild), raid_counts_from_ms=now + ALARM_COOLDOWN_MS)
+    elif not is_raid_active(guild, now):
+        guild = _without_alarm(scope, guild)
+    await _save(scope, guild)
+    if user_ids is None and selected:
         false_alarm = MessageType.GUILD_INCIDENT_REPORT_FALSE_ALARM
         raid = MessageType.GUILD_INCIDENT_REPORT_RAID
-        await _note(here, false_alarm if body.action == "admit" else raid)
-    done = [str(each.user_id) for each in chosen]
-    return QueueOutcome(user_ids=done, waiting=len(queue) - len(chosen))
+        await _post_safety_notice(scope, false_alarm if body.action == "admit" else raid)
+    done = [str(each.user_id) for each in selected]
+    return QueueOutcome(user_ids=done, waiting=len(queue) - len(selected))
 
 
-async def _admit(here: InGuild, members: Sequence[Member]) -> None:
-    free = [replace(each, holds=each.holds & ~Hold.QUEUE) for each in members]
-    if free:
-        left_queue = [Change("in_raid_queue", True, False)]
-        await here.commit(
-            save=free,
-            audit=[Audit(AuditAction.MEMBER_UPDATE, each.user_id, left_queue) for each in free],
-            tell=[GuildMemberUpdate(each) for each in free],
+async def _admit(scope: GuildScope, members: Sequence[Member]) -> None:
+    admitted = [replace(member, holds=member.holds & ~Hold.QUEUE) for member in members]
+    if admitted:
+        left_queue = [FieldChange("in_raid_queue", True, False)]
+        await scope.commit(
+            save=admitted,
+            audit=[
+                AuditDraft(AuditAction.MEMBER_UPDATE, each.user_id, left_queue) for each in admitted
+            ],
+            events=[GuildMemberUpdate(each) for each in admitted],
         )
 
 
-def _without_alarm(here: InGuild, guild: Guild) -> Guild:
+def _without_alarm(scope: GuildScope, guild: Guild) -> Guild:
     """Return the guild without its alarm. The time of the raid stays while anybody waits."""
-    if is_alarmed(guild, here.world.wall_ms()):
+    if is_raid_active(guild, scope.runtime.wall_ms()):
         # Otherwise the same joins would raise the next alarm.
-        meter_of(here).newcomers.clear()
-    detected_ms = guild.raid_detected_at_ms if queue_of(here) else None
+        get_join_meter(scope).newcomers.clear()
+    detected_ms = guild.raid_detected_at_ms if queued_members(scope) else None
     return replace(guild, raid_until_ms=None, raid_detected_at_ms=detected_ms)
 
 
-async def _save(here: InGuild, after: Guild) -> bool:
+async def _save(scope: GuildScope, after: Guild) -> bool:
     """Commit a guild with changed protection; return whether anything changed."""
-    before = here.guild
+    before = scope.guild
     if after == before:
         return False
-    shown = changes(before, after, ("raid_protection", "raid_limit"))
-    for key, name in _TIMES.items():
+    diff = diff_fields(before, after, ("raid_protection", "raid_limit"))
+    for key, name in _TIMESTAMP_FIELDS.items():
         old, new = getattr(before, name), getattr(after, name)
-        shown.append(Change(key, old and timestamp(old), new and timestamp(new)))
-    moved = any(each.moved for each in shown)
-    audit = [Audit(AuditAction.GUILD_UPDATE, after.id, shown)] if moved else []
-    await here.commit(save=[after], audit=audit, tell=[GuildUpdate()])
-    here.snapshot = here.home.snapshot or here.snapshot
+        diff.append(FieldChange(key, old and timestamp(old), new and timestamp(new)))
+    changed = any(each.is_changed for each in diff)
+    audit = [AuditDraft(AuditAction.GUILD_UPDATE, after.id, diff)] if changed else []
+    await scope.commit(save=[after], audit=audit, events=[GuildUpdate()])
+    scope.snapshot = scope.aggregate.snapshot or scope.snapshot
     return True
 
 
-async def _note(here: InGuild, kind: MessageType, content: str = "") -> None:
+async def _post_safety_notice(scope: GuildScope, kind: MessageType, content: str = "") -> None:
     """Tell the other moderators what the caller did, in the channel for safety alerts."""
-    if here.member is not None:
+    if scope.member is not None:
         message = Message(
-            id=here.world.make_id(),
+            id=scope.runtime.make_id(),
             channel_id=0,
-            author_id=here.member.user_id,
+            author_id=scope.member.user_id,
             type=kind,
             content=content,
         )
-        await post_notice(here, (here.guild.safety_alerts_channel_id,), message)
+        await post_notice(scope, (scope.guild.safety_alerts_channel_id,), message)
 
 
-def _shown(here: InGuild) -> RaidProtectionObject:
-    guild, normal, now = here.guild, normal_of(here), here.world.wall_ms()
-    limits = normal.limits(guild.raid_limit) if guild.raid_protection else None
+def _serialize_protection(scope: GuildScope) -> RaidProtectionObject:
+    guild, baseline, now = scope.guild, get_join_baseline(scope), scope.runtime.wall_ms()
+    limits = baseline.limits(guild.raid_limit) if guild.raid_protection else None
 
-    def ahead(wall_ms: int | None) -> str | None:
+    def if_future(wall_ms: int | None) -> str | None:
         return timestamp(wall_ms) if wall_ms is not None and wall_ms > now else None
 
     return RaidProtectionObject(
         enabled=guild.raid_protection,
         joins_per_minute=guild.raid_limit,
-        normal=normal.peaks[0],
+        normal=baseline.peaks[0],
         limit=None if limits is None else limits[0],
-        active_until=ahead(guild.raid_until_ms),
-        invites_closed_until=ahead(guild.invites_disabled_until_ms),
-        waiting=len(queue_of(here)),
+        active_until=if_future(guild.raid_until_ms),
+        invites_closed_until=if_future(guild.invites_disabled_until_ms),
+        waiting=len(queued_members(scope)),
     )

@@ -2,21 +2,20 @@
 
 from msgspec.structs import asdict, replace
 
-from hearth.actions.messages.reading import all_readable, load_named, message_of
-from hearth.core.errors import CASE_DECIDED, UNKNOWN_CASE, USERS_ONLY, Refused, invalid_form
-from hearth.core.events.automod import CasesUpdate, ReportsUpdate
+from hearth.actions.messages.render import decode_messages, load_message_users, require_message
+from hearth.core.errors import CASE_DECIDED, UNKNOWN_CASE, USERS_ONLY, ApiError, invalid_form
+from hearth.core.guilds.audit_log import AuditAction
+from hearth.core.guilds.channels import ChannelType
+from hearth.core.guilds.members import Member
 from hearth.core.ids import MAX_ID
-from hearth.core.limits import Rate
-from hearth.core.models.audit import AuditAction
-from hearth.core.models.channels import ChannelType
-from hearth.core.models.members import Member
-from hearth.core.models.messages import WRITTEN, Message, author_of
-from hearth.core.models.reports import (
+from hearth.core.messages.models import USER_MESSAGE_TYPES, Message, display_author
+from hearth.core.moderation.events import CasesUpdate, ReportsUpdate
+from hearth.core.moderation.reports.models import (
     OPEN,
     FiledReportObject,
     MyReportObject,
     QueueQuery,
-    Quote,
+    QuotedMessage,
     QuoteObject,
     Report,
     ReportCreate,
@@ -24,27 +23,28 @@ from hearth.core.models.reports import (
     ReportObject,
     case_fields,
 )
-from hearth.core.models.users import UserObject, user_object
+from hearth.core.moderation.reports.visibility import ReportSubject
 from hearth.core.operations import OPERATIONS, SYSTEM, operation
-from hearth.core.patch import Change
-from hearth.core.permissions import P, resolve
-from hearth.core.report_access import ReportSubject
-from hearth.core.text.parts import written_in
-from hearth.world.gate import call
-from hearth.world.scopes import Audit, InGuild, InMessages
-from hearth.world.world import World
+from hearth.core.patch import FieldChange
+from hearth.core.permissions import P, resolve_permissions
+from hearth.core.rate_limits import Rate
+from hearth.core.text.message_parts import authored_text
+from hearth.core.users.models import UserObject, user_object
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import AuditDraft, GuildScope, MessageScope
 
-BEFORE, AFTER = 5, 2
+CONTEXT_BEFORE, CONTEXT_AFTER = 5, 2
 """Number of messages before and after a reported one that the report keeps."""
 
-MOST_OPEN = 25
+MAX_OPEN_REPORTS = 25
 """Maximum open reports of one person in one guild."""
 
-KEEP_MS = 90 * 24 * 3_600_000
+RETENTION_MS = 90 * 24 * 3_600_000
 """Time after its decision at which a report is deleted, with its copies of messages."""
 
-_PAGE = 200
-_REPORTING = Rate(10, per=60)
+_PAGE_SIZE = 200
+_REPORT_RATE = Rate(10, per=60)
 
 
 # Operations of members
@@ -54,111 +54,115 @@ _REPORTING = Rate(10, per=60)
     "POST",
     "/channels/{channel_id}/messages/{message_id}/reports",
     commits=True,
-    rate=_REPORTING,
+    rate=_REPORT_RATE,
 )
 async def report_message(
-    here: InMessages, message_id: int, body: ReportCreate
+    scope: MessageScope, message_id: int, body: ReportCreate
 ) -> FiledReportObject:
     """Report a message with the messages around it as they are now.
 
     The report goes to the guild's moderators, or for a direct message to the server's operators.
     """
-    report = _new(here, body)
-    message, log, channel = message_of(here, message_id), here.world.log, here.channel
-    older = all_readable(await log.page(channel.id, BEFORE, before=message_id))
-    newer = all_readable(await log.page(channel.id, AFTER, after=message_id))
-    around = [each for each in (*older, *newer) if each.type in WRITTEN]
+    report = _build_report(scope, body)
+    message, log, channel = require_message(scope, message_id), scope.runtime.log, scope.channel
+    older = decode_messages(await log.page(channel.id, CONTEXT_BEFORE, before=message_id))
+    newer = decode_messages(await log.page(channel.id, CONTEXT_AFTER, after=message_id))
+    around = [each for each in (*older, *newer) if each.type in USER_MESSAGE_TYPES]
     context = sorted([*around, message], key=lambda each: each.id)
-    await load_named(here.world, context)
-    quotes = tuple(_quote(here, each) for each in context)
+    await load_message_users(scope.runtime, context)
+    quotes = tuple(_quote_message(scope, each) for each in context)
     report = replace(
         report,
         user_id=None if message.by_webhook else message.author_id,
-        names=(_quote(here, message).author_name,),
+        names=(_quote_message(scope, message).author_name,),
         channel_id=channel.id,
         channel_name=channel.name,
-        parent_id=None if channel.id in here.snapshot.channels else channel.parent_id,
+        parent_id=None if channel.id in scope.snapshot.channels else channel.parent_id,
         private_thread=channel.type == ChannelType.PRIVATE_THREAD,
         message_id=message_id,
         context=quotes,
     )
-    return await _file(here, report)
+    return await _submit(scope, report)
 
 
-@operation("POST", "/guilds/{guild_id}/members/{user_id}/reports", commits=True, rate=_REPORTING)
-async def report_member(here: InGuild, user_id: int, body: ReportCreate) -> FiledReportObject:
+@operation("POST", "/guilds/{guild_id}/members/{user_id}/reports", commits=True, rate=_REPORT_RATE)
+async def report_member(scope: GuildScope, user_id: int, body: ReportCreate) -> FiledReportObject:
     """Report a member to a guild's moderators, with the profile as it is now."""
-    report = _new(here, body)
-    member, user = here.member_of(user_id), here.home.user(user_id)
-    account = await here.world.directory.account(user_id)
+    report = _build_report(scope, body)
+    member, user = scope.get_member(user_id), scope.aggregate.user(user_id)
+    account = await scope.runtime.metadata.account(user_id)
     names = dict.fromkeys(each for each in (member.nick, user.global_name, user.username) if each)
     bio = member.bio or (account.bio if account else "")
-    return await _file(here, replace(report, user_id=user_id, names=tuple(names), bio=bio))
+    return await _submit(scope, replace(report, user_id=user_id, names=tuple(names), bio=bio))
 
 
-def _new(here: InGuild, body: ReportCreate) -> Report:
-    if here.who.kind != "user":
-        raise Refused(USERS_ONLY)
+def _build_report(scope: GuildScope, body: ReportCreate) -> Report:
+    if scope.caller.kind != "user":
+        raise ApiError(USERS_ONLY)
     return Report(
-        id=here.world.make_id(),
-        guild_id=here.guild.id if here.snapshot.guild else None,
-        reporter_id=here.who.user_id,
+        id=scope.runtime.make_id(),
+        guild_id=scope.guild.id if scope.snapshot.guild else None,
+        reporter_id=scope.caller.user_id,
         user_id=None,
         category=body.category,
         comment=body.comment.strip(),
     )
 
 
-def _quote(here: InGuild, message: Message) -> Quote:
-    user = author_of(message, here.home.user(message.author_id))
-    member = here.snapshot.members.get(user.id)
-    return Quote(
+def _quote_message(scope: GuildScope, message: Message) -> QuotedMessage:
+    user = display_author(message, scope.aggregate.user(message.author_id))
+    member = scope.snapshot.members.get(user.id)
+    return QuotedMessage(
         id=message.id,
         author_id=message.author_id,
         author_name=(member and member.nick) or user.global_name or user_object(user).username,
-        content=written_in(message),
+        content=authored_text(message),
         files=(
-            *(each.filename for each in message.attachments),
-            *(each.name for each in message.stickers),
+            *(attachment.filename for attachment in message.attachments),
+            *(sticker.name for sticker in message.stickers),
         ),
     )
 
 
-async def _file(here: InGuild, report: Report) -> FiledReportObject:
+async def _submit(scope: GuildScope, report: Report) -> FiledReportObject:
     """Put a report into the queue. A second one about the same thing only changes the reason."""
     if report.user_id == report.reporter_id:
         raise invalid_form((("category",), "REPORT_OF_SELF", "You cannot report yourself."))
-    own = await here.world.directory.reports_by(here.who.user_id)
+    own = await scope.runtime.metadata.list_reports_by_user(scope.caller.user_id)
     own = [each for each in own if each.guild_id == report.guild_id and each.state == OPEN]
-    same = [e for e in own if (e.user_id, e.message_id) == (report.user_id, report.message_id)]
-    if same:
-        report = replace(same[0], category=report.category, comment=report.comment)
-    elif len(own) >= MOST_OPEN:
-        text = f"You have {MOST_OPEN} open reports here. Wait until moderators have decided some."
+    duplicates = [
+        e for e in own if (e.user_id, e.message_id) == (report.user_id, report.message_id)
+    ]
+    if duplicates:
+        report = replace(duplicates[0], category=report.category, comment=report.comment)
+    elif len(own) >= MAX_OPEN_REPORTS:
+        text = f"You have {MAX_OPEN_REPORTS} open reports here. Wait until moderators have decided some."
         raise invalid_form((("category",), "REPORTS_MAX_OPEN", text))
     if report.guild_id is None:
-        return await _file_with_operators(here, report)
-    await here.commit(beside=[report], tell=[ReportsUpdate(ReportSubject.of(report))])
-    shown = asdict(my_report_object(report, here.guild.name))
-    return FiledReportObject(**shown, has_reader=_has_reader(here, report))
+        return await _submit_to_operators(scope, report)
+    await scope.commit(
+        store_only=[report], events=[ReportsUpdate(ReportSubject.from_report(report))]
+    )
+    fields = asdict(my_report_object(report, scope.guild.name))
+    return FiledReportObject(**fields, has_reader=_has_reviewer(scope, report))
 
 
-async def _file_with_operators(here: InGuild, report: Report) -> FiledReportObject:
-    operators = await here.world.directory.operators()
-    await here.world.write([report])
-    await call(here.world, OPERATIONS["announce_direct_reports"], SYSTEM, {})
+async def _submit_to_operators(scope: GuildScope, report: Report) -> FiledReportObject:
+    operators = await scope.runtime.metadata.operators()
+    await scope.runtime.write([report])
+    await dispatch(scope.runtime, OPERATIONS["announce_direct_reports"], SYSTEM, {})
     has_reader = any(operator.id != report.user_id for operator in operators)
     return FiledReportObject(**asdict(my_report_object(report, "")), has_reader=has_reader)
 
 
-def _has_reader(here: InGuild, report: Report) -> bool:
+def _has_reviewer(scope: GuildScope, report: Report) -> bool:
     """Return whether any person can see a report. The owner sees all that are about others."""
-    if report.user_id != here.guild.owner_id:
+    if report.user_id != scope.guild.owner_id:
         return True
-    snapshot, rights = here.snapshot, P.MODERATE_MEMBERS | P.ADMINISTRATOR
-    roles = {role.id for role in snapshot.roles.values() if role.permissions & rights}
+    snapshot, required = scope.snapshot, P.MODERATE_MEMBERS | P.ADMINISTRATOR
+    roles = {role.id for role in snapshot.roles.values() if role.permissions & required}
     return bool(roles) and any(
-        _may_see(here, member, report) and not here.home.user(member.user_id).bot
+        _can_view(scope, member, report) and not scope.aggregate.user(member.user_id).bot
         for member in snapshot.members.values()
         if report.guild_id in roles or not roles.isdisjoint(member.roles)
     )
@@ -170,7 +174,7 @@ def my_report_object(report: Report, guild_name: str) -> MyReportObject:
         **case_fields(report),
         guild_name=guild_name,
         names=report.names,
-        message_id=_id(report.message_id),
+        message_id=_optional_id(report.message_id),
         category=report.category,
         comment=report.comment,
         seen=report.seen,
@@ -181,106 +185,112 @@ def my_report_object(report: Report, guild_name: str) -> MyReportObject:
 
 
 @operation("GET", "/guilds/{guild_id}/reports", needs=P.MODERATE_MEMBERS)
-async def list_reports(here: InGuild, query: QueueQuery) -> list[ReportObject]:
+async def list_reports(scope: GuildScope, query: QueueQuery) -> list[ReportObject]:
     """Return the open or decided reports that the caller may see, the newest first."""
-    found = await _visible(here, _moderator(here), query)
-    named = (i for each in found for i in (each.reporter_id, each.user_id, each.moderator_id))
-    await here.world.load_users({each for each in named if each})
-    return [report_object(here.world, each) for each in found]
+    reports = await _list_visible(scope, _require_human_moderator(scope), query)
+    user_ids = (
+        i for report in reports for i in (report.reporter_id, report.user_id, report.moderator_id)
+    )
+    await scope.runtime.load_users({user_id for user_id in user_ids if user_id})
+    return [report_object(scope.runtime, report) for report in reports]
 
 
 @operation(
     "PATCH", "/guilds/{guild_id}/reports/{report_id}", needs=P.MODERATE_MEMBERS, commits=True
 )
-async def decide_report(here: InGuild, report_id: int, body: ReportDecision) -> ReportObject:
+async def decide_report(scope: GuildScope, report_id: int, body: ReportDecision) -> ReportObject:
     """Close a report and all others about the same message, and tell their reporters."""
-    me = None if here.who.kind == "operator" else _moderator(here)
-    report = await here.world.directory.report(report_id)
-    if report is None or report.guild_id != here.guild.id:
-        raise Refused(UNKNOWN_CASE)
-    if me is not None and not _may_see(here, me, report):
-        raise Refused(UNKNOWN_CASE)
-    decided = await decided_reports(here.world, report, body, here.who.user_id or None)
+    me = None if scope.caller.kind == "operator" else _require_human_moderator(scope)
+    report = await scope.runtime.metadata.get_report(report_id)
+    if report is None or report.guild_id != scope.guild.id:
+        raise ApiError(UNKNOWN_CASE)
+    if me is not None and not _can_view(scope, me, report):
+        raise ApiError(UNKNOWN_CASE)
+    decided = await apply_report_decision(scope.runtime, report, body, scope.caller.user_id or None)
     # The entry names neither the place nor the reporter: more people read the audit log.
-    change = Change("report", OPEN, body.state)
-    await here.commit(
-        beside=decided,
-        audit=[Audit(AuditAction.MEMBER_UPDATE, report.user_id, [change])]
+    change = FieldChange("report", OPEN, body.state)
+    await scope.commit(
+        store_only=decided,
+        audit=[AuditDraft(AuditAction.MEMBER_UPDATE, report.user_id, [change])]
         if report.user_id
         else [],
-        tell=[
-            ReportsUpdate(ReportSubject.of(report)),
+        events=[
+            ReportsUpdate(ReportSubject.from_report(report)),
             *(CasesUpdate(e.reporter_id) for e in decided if e.reporter_id),
         ],
     )
-    await here.world.load_users({each for each in (report.reporter_id, report.user_id) if each})
-    return report_object(here.world, decided[0])
+    await scope.runtime.load_users({each for each in (report.reporter_id, report.user_id) if each})
+    return report_object(scope.runtime, decided[0])
 
 
-async def decided_reports(
-    world: World, report: Report, decision: ReportDecision, moderator_id: int | None
+async def apply_report_decision(
+    runtime: Runtime, report: Report, decision: ReportDecision, moderator_id: int | None
 ) -> list[Report]:
     """Return a report and all others about the same message with a decision."""
     if report.state != OPEN:
-        raise Refused(CASE_DECIDED)
+        raise ApiError(CASE_DECIDED)
     others = []
     if report.message_id is not None:
-        others = await world.directory.open_reports_on(report.guild_id, report.message_id)
+        others = await runtime.metadata.list_open_reports(report.guild_id, report.message_id)
     return [
         replace(
             each,
             state=decision.state,
             answer=decision.answer.strip(),
             moderator_id=moderator_id,
-            decided_at_ms=world.wall_ms(),
+            decided_at_ms=runtime.wall_ms(),
         )
-        for each in (report, *(each for each in others if each.id != report.id))
+        for each in (report, *(other for other in others if other.id != report.id))
     ]
 
 
-def _moderator(here: InGuild) -> Member:
+def _require_human_moderator(scope: GuildScope) -> Member:
     """Return the caller. Refuse bots: reports name reporters, and quote whatever the intents."""
-    if here.who.kind != "user" or here.member is None:
-        raise Refused(USERS_ONLY)
-    return here.member
+    if scope.caller.kind != "user" or scope.member is None:
+        raise ApiError(USERS_ONLY)
+    return scope.member
 
 
-async def _visible(here: InGuild, me: Member, query: QueueQuery) -> list[Report]:
-    found: list[Report] = []
+async def _list_visible(scope: GuildScope, me: Member, query: QueueQuery) -> list[Report]:
+    reports: list[Report] = []
     before = MAX_ID if query.before is None else query.before
-    while len(found) < query.limit:
-        page = await here.world.directory.reports(here.guild.id, _PAGE, before, query.decided)
-        found += [each for each in page if _may_see(here, me, each)]
-        if len(page) < _PAGE:
+    while len(reports) < query.limit:
+        page = await scope.runtime.metadata.list_reports(
+            scope.guild.id, _PAGE_SIZE, before, query.decided
+        )
+        reports += [each for each in page if _can_view(scope, me, each)]
+        if len(page) < _PAGE_SIZE:
             break
         before = page[-1].id
-    return found[: query.limit]
+    return reports[: query.limit]
 
 
-def _may_see(here: InGuild, member: Member, report: Report) -> bool:
+def _can_view(scope: GuildScope, member: Member, report: Report) -> bool:
     """Return whether a member may see a report: never about themselves or a hidden place.
 
     Reports from a deleted channel are left to administrators, who could read every channel.
     """
-    snapshot, wall_ms = here.snapshot, here.world.wall_ms()
-    moderates = resolve(snapshot, member, None, wall_ms) & P.MODERATE_MEMBERS
-    return bool(moderates) and ReportSubject.of(report).visible_to(snapshot, member, wall_ms)
+    snapshot, wall_ms = scope.snapshot, scope.runtime.wall_ms()
+    moderates = resolve_permissions(snapshot, member, None, wall_ms) & P.MODERATE_MEMBERS
+    return bool(moderates) and ReportSubject.from_report(report).is_visible_to(
+        snapshot, member, wall_ms
+    )
 
 
-def report_object(world: World, report: Report) -> ReportObject:
+def report_object(runtime: Runtime, report: Report) -> ReportObject:
     """Return a report as moderators see it. Its users must be loaded."""
     return ReportObject(
         **case_fields(report),
-        reporter=person(world, report.reporter_id),
-        user=person(world, report.user_id),
-        moderator=person(world, report.moderator_id),
+        reporter=optional_user_object(runtime, report.reporter_id),
+        user=optional_user_object(runtime, report.user_id),
+        moderator=optional_user_object(runtime, report.moderator_id),
         category=report.category,
         comment=report.comment,
         names=report.names,
         bio=report.bio,
-        channel_id=_id(report.channel_id),
+        channel_id=_optional_id(report.channel_id),
         channel_name=report.channel_name,
-        message_id=_id(report.message_id),
+        message_id=_optional_id(report.message_id),
         context=[
             QuoteObject(
                 id=str(each.id),
@@ -294,16 +304,18 @@ def report_object(world: World, report: Report) -> ReportObject:
     )
 
 
-def person(world: World, user_id: int | None) -> UserObject | None:
+def optional_user_object(runtime: Runtime, user_id: int | None) -> UserObject | None:
     """Return a loaded user for a reply, or None without an ID."""
-    return user_object(world.user(user_id)) if user_id else None
+    return user_object(runtime.user(user_id)) if user_id else None
 
 
-def _id(value: int | None) -> str | None:
+def _optional_id(value: int | None) -> str | None:
     return None if value is None else str(value)
 
 
-async def trim_reports(world: World) -> None:
+async def delete_expired_reports(runtime: Runtime) -> None:
     """Delete the reports that were decided long ago."""
-    while old := await world.directory.reports_decided_before(world.wall_ms() - KEEP_MS, _PAGE):
-        await world.write([], old)
+    while old := await runtime.metadata.list_reports_decided_before(
+        runtime.wall_ms() - RETENTION_MS, _PAGE_SIZE
+    ):
+        await runtime.write([], old)

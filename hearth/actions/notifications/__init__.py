@@ -1,1 +1,1 @@
-"""Notifications for people who are away: decisions, devices, e-mail."""
+"""Push and email notifications for users who are away, and reminders."""

@@ -1,7 +1,7 @@
 """Notifies people of messages and calls.
 
-`FirstLook` decides who waits for a message. This file looks again at the moment of sending, when it
-is known what was read, deleted, muted or hidden meanwhile.
+`NotificationFanout` decides who waits for a message. This file looks again at the moment of
+sending, when it is known what was read, deleted, muted or hidden meanwhile.
 """
 
 import asyncio
@@ -12,579 +12,665 @@ from collections import deque
 from msgspec import Struct
 from msgspec.structs import replace
 
-from hearth.actions.messages.consumers.follow import rest
-from hearth.actions.messages.reading import readable
-from hearth.actions.messages.scheduled import TAG
-from hearth.actions.messages.scheduled import Pushed as Refusal
-from hearth.actions.notifications.explained import Explained
-from hearth.actions.notifications.first_look import (
-    KEEP,
-    MOST_AGE_MS,
-    MOST_READ_MS,
+from hearth.actions.messages.consumers.journal import throttle_since
+from hearth.actions.messages.render import try_decode_message
+from hearth.actions.messages.scheduled import NOTIFICATION_TAG_PREFIX, FailureNotified
+from hearth.actions.notifications.decision_log import DecisionLog
+from hearth.actions.notifications.delay_queue import DelayedBatch, DelayQueue, DueMessages
+from hearth.actions.notifications.evaluator import NotificationEvaluator
+from hearth.actions.notifications.fanout import (
+    MAX_DECISION_AGE_MS,
+    MAX_NOTIFY_AGE_MS,
     PAUSE_S,
-    SAVED_AFTER_MS,
+    PERSIST_THRESHOLD_MS,
+    RECHECKED_POSTS,
     SLICE_S,
-    FirstLook,
+    NotificationFanout,
 )
-from hearth.actions.notifications.judge import Judge
-from hearth.actions.notifications.moments import Due, Moments, Wait
-from hearth.actions.notifications.outbox import Outbox, Outcome, Parcel
-from hearth.actions.notifications.readers import CHANGES, Readers
-from hearth.actions.notifications.saved import Pushed
-from hearth.actions.notifications.shown import ORDER, Shown
-from hearth.actions.notifications.telling import name_in, place_of, told_of
+from hearth.actions.notifications.push.grouping import KINDS_BY_URGENCY, NotificationGrouper
+from hearth.actions.notifications.push.outbox import Outcome, PushJob, PushOutbox
+from hearth.actions.notifications.recipients import INVALIDATING_EVENTS, RecipientCache
+from hearth.actions.notifications.saved_messages import DeliveredReminders
+from hearth.actions.notifications.summaries import (
+    get_channel_location,
+    get_display_name,
+    summarize_message,
+)
 from hearth.core.commits import Commit
-from hearth.core.events.messages import MessageAck
-from hearth.core.events.saved import MessageReminderDue
-from hearth.core.events.scheduled import ScheduledMessageRefused
-from hearth.core.events.scheduled_events import EventReminder
-from hearth.core.events.voice import CallDelete, CallUpdate
+from hearth.core.community.scheduled_events.events import EventReminder
 from hearth.core.ids import created_ms
-from hearth.core.models.messages import Message
-from hearth.core.models.notifying import Decision
-from hearth.core.models.saved import SUMMARY
-from hearth.core.models.users import Token
-from hearth.core.models.voice import Call
-from hearth.core.notices import (
-    KINDS,
-    Kind,
-    Told,
-    call_notice,
+from hearth.core.messages.events import MessageAck
+from hearth.core.messages.models import Message
+from hearth.core.messages.saved.events import MessageReminderDue
+from hearth.core.messages.saved.models import MAX_SUMMARY_LENGTH
+from hearth.core.messages.scheduled.events import ScheduledMessageRefused
+from hearth.core.notifications.formatting import (
+    KIND_BY_RULE,
+    MessageExcerpt,
+    NotificationKind,
+    build_call_notification,
+    build_dismissal,
     call_tag,
-    icon_of,
-    read_notice,
+    notification_icon,
 )
-from hearth.core.notifying import URGENT, Post, Verdict
+from hearth.core.notifications.models import Decision
+from hearth.core.notifications.push.ports import Notification
+from hearth.core.notifications.rules import URGENT_RULES, NotifiablePost, NotificationVerdict
 from hearth.core.operations import OPERATIONS, SYSTEM
-from hearth.core.ports.ways import Notice
 from hearth.core.text.unicode import truncate
-from hearth.core.visibility import Views
-from hearth.world.gate import call
-from hearth.world.home import Home
-from hearth.world.world import World
+from hearth.core.users.models import Token
+from hearth.core.visibility import VisibilityIndex
+from hearth.core.voice.events import CallDelete, CallUpdate
+from hearth.core.voice.models import Call
+from hearth.runtime.aggregate import Aggregate
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.runtime import Runtime
 
 logger = logging.getLogger(__name__)
 
-NAME = "notifications"
+CONSUMER_NAME = "notifications"
 """The name of the journal's consumer."""
 
-FEW = 50
+MAX_SMALL_BATCH = 50
 """Maximum people who are notified at once. Larger groups get their notifications one by one."""
 
-QUIET_S = 2.0
+QUIET_PERIOD_S = 2.0
 """Time after a new message in which large groups get their notifications more slowly.
 
 It is longer than a busy server needs to store a message. Otherwise, a delay would look like quiet.
 """
 
-SPACE_S, BUSY_SPACE_S, MOST_SPACE_S = 0.002, 0.005, 0.5
+SEND_INTERVAL_S, BUSY_SEND_INTERVAL_S, MAX_SEND_INTERVAL_S = 0.002, 0.005, 0.5
 """Pause between two notifications of a large group: usually, while people write, and at most."""
 
-IN_A_ROW, ROW_SPACE_S = 8, 0.1
+BURST_SIZE, BURST_PAUSE_S = 8, 0.1
 """While people write, a long pause follows so many notifications.
 
 Close to each other, they take half of the processor time, because its cache still has their code.
 """
 
-LATE_S = 0.003
+MAX_LOOP_LAG_S = 0.003
 """Delay of a timer above which the event loop counts as busy."""
 
-UNDER_WAY = 16
+MAX_IN_FLIGHT = 16
 """Notifications of a large group that are sent at the same time."""
 
-AGAIN_MS = 5_000
+RETRY_DELAY_MS = 5_000
 """Time until people are looked at again after an error. It doubles with each further error."""
 
-MOST_TRIES = 7
+MAX_ATTEMPTS = 7
 """Attempts to notify people, within about five minutes."""
 
-MOST_ERRORS = 20
+MAX_ERRORS = 20
 """Errors in a row after which an attempt ends. The database may be out of reach."""
 
-PORTION = 500
+BATCH_SIZE = 500
 """People of a large group whose read markers are read together."""
 
-LOST_S = 180.0
+SUPPRESSED_TTL_S = 180.0
 """Time for which messages are remembered that active people did not get."""
 
-CARD_MS = 7 * 86_400_000
+UNREAD_TTL_MS = 7 * 86_400_000
 """Time after which a notification that nobody has read no longer counts."""
 
 
-class Held(Struct, eq=False):
+class SuppressedPost(Struct, eq=False):
     """A message that somebody got no notification of at this time, because of being active."""
 
     at: float
-    post: Post
+    post: NotifiablePost
 
 
 class Notifier:
     """All notifications that are due or on their way."""
 
-    def __init__(self, world: World) -> None:
-        self.world = world
-        self.readers = Readers(world)
-        self.judge = Judge(world, self.readers)
-        self.explained = Explained(world)
-        self.moments = Moments()
-        self.first = FirstLook(world, self.readers, self.judge, self.moments, self.explained)
-        self.moments.ended = self.first.ended
-        self.outbox = Outbox(world, self._told, self._is_wanted, self._renew)
-        self.shown = Shown(world)
-        self.has_many = asyncio.Event()
+    def __init__(self, runtime: Runtime) -> None:
+        self.runtime = runtime
+        self.recipients = RecipientCache(runtime)
+        self.evaluator = NotificationEvaluator(runtime, self.recipients)
+        self.decision_log = DecisionLog(runtime)
+        self.delay_queue = DelayQueue()
+        self.fanout = NotificationFanout(
+            runtime, self.recipients, self.evaluator, self.delay_queue, self.decision_log
+        )
+        self.delay_queue.on_user_removed = self.fanout.add_candidate
+        self.outbox = PushOutbox(
+            runtime, self._record_outcome, self._should_retry, self._refresh_content
+        )
+        self.grouper = NotificationGrouper(runtime)
+        self.has_large_batches = asyncio.Event()
         """Set while a large group is due."""
-        self._many: deque[Wait] = deque()
-        self._sent = 0
+        self._large_batches: deque[DelayedBatch] = deque()
+        self._sent_count = 0
         """Number of notifications to large groups."""
-        self._wrote = 0.0
+        self._last_message_at = 0.0
         """Time of the newest message."""
-        self._held: dict[int, list[Held]] = {}
+        self._suppressed: dict[int, list[SuppressedPost]] = {}
         """Held messages by person, the oldest first."""
         self._ringing: dict[int, frozenset[int]] = {}
-        world.logged_hooks.append(self._note_message)
-        world.receivers.append(self.receive)
-        world.activity.hooks.append(self.lose)
-        world.fresh_decisions = self.explained.of
+        runtime.after_batch_hooks.append(self._on_message)
+        runtime.receivers.append(self.on_commit)
+        runtime.activity.hooks.append(self.on_connection_lost)
+        runtime.notifications.unsaved_decisions = self.decision_log.get_unsaved
 
     # Start and end
 
-    async def begin(self) -> None:
+    async def recover(self) -> None:
         """Continue after a restart: find the place in the journal, and what waited."""
-        directory, last = self.world.directory, 0
-        self.first.read = await directory.cursor(NAME)
-        self.first.done_until = self.world.log.greatest_id()
-        since_ms = self.world.wall_ms() - MOST_READ_MS
-        while some := await directory.some_decisions(last, 500):
-            began, last = time.monotonic(), some[-1][0]
-            for user_id, decisions in some:
-                recent = {each.message_id for each in decisions if each.at_ms > since_ms}
+        metadata, last = self.runtime.metadata, 0
+        self.fanout.cursor = await metadata.cursor(CONSUMER_NAME)
+        self.fanout.decided_until = self.runtime.log.max_id()
+        since_ms = self.runtime.wall_ms() - MAX_DECISION_AGE_MS
+        while page := await metadata.scan_decisions(last, 500):
+            started_at, last = time.monotonic(), page[-1][0]
+            for user_id, decisions in page:
+                recent = {
+                    decision.message_id for decision in decisions if decision.at_ms > since_ms
+                }
                 if recent:
-                    self.first.done[user_id] = recent
-                for each in decisions:
-                    if each.result == "waiting":
-                        await self._wait_again(user_id, each)
-            await rest(began)
+                    self.fanout.decided[user_id] = recent
+                for decision in decisions:
+                    if decision.result == "waiting":
+                        await self._reschedule(user_id, decision)
+            await throttle_since(started_at)
 
-    async def _wait_again(self, user_id: int, decision: Decision) -> None:
+    async def _reschedule(self, user_id: int, decision: Decision) -> None:
         """Continue to wait for a notification that was not sent before the restart."""
-        message = readable(self.world.log.get(decision.channel_id, decision.message_id))
-        home = await self._home(decision.guild_id or decision.channel_id)
+        message = try_decode_message(self.runtime.log.get(decision.channel_id, decision.message_id))
+        aggregate = await self._get_aggregate(decision.guild_id or decision.channel_id)
         post = None
-        if message is not None and home.snapshot is not None:
-            post = self.judge.post(home.snapshot, message)
+        if message is not None and aggregate.snapshot is not None:
+            post = self.evaluator.build_post(aggregate.snapshot, message)
         if post is not None:
-            now_ms = self.world.wall_ms()
-            number = self.moments.add(post, KEEP)
-            self.moments.wait(post, number, 0, max(decision.until_ms or now_ms, now_ms), {user_id})
+            now_ms = self.runtime.wall_ms()
+            number = self.delay_queue.add(post, RECHECKED_POSTS)
+            self.delay_queue.schedule(
+                post, number, 0, max(decision.until_ms or now_ms, now_ms), {user_id}
+            )
 
-    async def save(self, *, everybody: bool = True) -> None:
+    async def save(self, *, all_users: bool = True) -> None:
         """Save new decisions, and with those of everybody the place in the journal."""
-        rows = [n for n in (self.moments.oldest(), self.outbox.oldest()) if n]
-        safe = min([self.first.read, *(n - 1 for n in rows)])
-        await self.explained.save(everybody=everybody)
-        if everybody and safe > await self.world.directory.cursor(NAME):
-            await self.world.directory.consume(NAME, safe, [], [])
+        rows = [
+            journal_row
+            for journal_row in (
+                self.delay_queue.oldest_journal_row(),
+                self.outbox.oldest_journal_row(),
+            )
+            if journal_row
+        ]
+        safe = min([self.fanout.cursor, *(journal_row - 1 for journal_row in rows)])
+        await self.decision_log.save(all_users=all_users)
+        if all_users and safe > await self.runtime.metadata.cursor(CONSUMER_NAME):
+            await self.runtime.metadata.consume(CONSUMER_NAME, safe, [], [])
 
-    def tidy(self) -> None:
+    def prune(self) -> None:
         """Forget what is too old to matter."""
-        now = self.world.clock.now()
-        self.world.activity.forget(now - MOST_AGE_MS / 1000)
-        self.first.tidy()
-        self.shown.keep(self.world.wall_ms() - CARD_MS)
-        for user_id, held in list(self._held.items()):
-            self._held[user_id] = [each for each in held if each.at >= now - LOST_S]
-            if not self._held[user_id]:
-                del self._held[user_id]
+        now = self.runtime.clock.now()
+        self.runtime.activity.prune(now - MAX_NOTIFY_AGE_MS / 1000)
+        self.fanout.prune()
+        self.grouper.prune(self.runtime.wall_ms() - UNREAD_TTL_MS)
+        for user_id, suppressed in list(self._suppressed.items()):
+            self._suppressed[user_id] = [
+                each for each in suppressed if each.at >= now - SUPPRESSED_TTL_S
+            ]
+            if not self._suppressed[user_id]:
+                del self._suppressed[user_id]
 
     # New messages
 
-    async def take(self) -> int:
+    async def process_journal(self) -> int:
         """Look at the next rows of the journal; return their number."""
-        taken = await self.first.take()
-        for post, user_id in self.first.active:
-            self._hold(user_id, post)
-        self.first.active.clear()
+        taken = await self.fanout.process_journal()
+        for post, user_id in self.fanout.suppressed:
+            self._suppress(user_id, post)
+        self.fanout.suppressed.clear()
         return taken
 
-    def _hold(self, user_id: int, post: Post) -> None:
-        self._held.setdefault(user_id, []).append(Held(self.world.clock.now(), post))
+    def _suppress(self, user_id: int, post: NotifiablePost) -> None:
+        self._suppressed.setdefault(user_id, []).append(
+            SuppressedPost(self.runtime.clock.now(), post)
+        )
 
-    def lose(self, user_id: int, heard: float) -> None:
+    def on_connection_lost(self, user_id: int, last_seen: float) -> None:
         """Count messages as unread that reached a client after its last sign of life."""
-        for each in self._held.pop(user_id, ()):
-            if each.at >= heard:
-                number = self.moments.add(each.post, KEEP)
-                self.moments.wait(each.post, number, 0, self.world.wall_ms(), {user_id})
+        for each in self._suppressed.pop(user_id, ()):
+            if each.at >= last_seen:
+                number = self.delay_queue.add(each.post, RECHECKED_POSTS)
+                self.delay_queue.schedule(each.post, number, 0, self.runtime.wall_ms(), {user_id})
 
     # The moment of sending
 
     async def send_due(self) -> None:
-        """Notify everybody whose moment has come. Large groups are left to `send_many`."""
-        while (wait := self.moments.take_due(self.world.wall_ms())) is not None:
-            if len(wait.people) > FEW:
-                self._many.append(wait)
-                self.has_many.set()
+        """Notify everybody whose moment has come. Large groups are left to `send_large_batches`."""
+        while (batch := self.delay_queue.pop_due(self.runtime.wall_ms())) is not None:
+            if len(batch.user_ids) > MAX_SMALL_BATCH:
+                self._large_batches.append(batch)
+                self.has_large_batches.set()
             else:
-                await self._look_again(wait, is_large=False)
+                await self._process_batch(batch, is_large=False)
 
-    async def send_many(self) -> None:
+    async def send_large_batches(self) -> None:
         """Notify large groups, one person after another, so that chat and mentions go first."""
-        while self._many:
-            await self._look_again(self._many.popleft(), is_large=True)
-        self.has_many.clear()
+        while self._large_batches:
+            await self._process_batch(self._large_batches.popleft(), is_large=True)
+        self.has_large_batches.clear()
 
-    async def _look_again(self, wait: Wait, *, is_large: bool) -> None:
+    async def _process_batch(self, batch: DelayedBatch, *, is_large: bool) -> None:
         """Notify people who are due; those of a large group one after another."""
-        people, errors = list(wait.people), 0
+        user_ids, errors = list(batch.user_ids), 0
         # After an error, people are looked up one by one, so that one of them delays no other.
-        portion = 1 if wait.tries else PORTION
+        batch_size = 1 if batch.attempts else BATCH_SIZE
         try:
-            for start in range(0, len(people), portion):
+            for start in range(0, len(user_ids), batch_size):
                 try:
-                    await self._look_at(wait, people[start : start + portion], is_large=is_large)
+                    await self._notify_users(
+                        batch, user_ids[start : start + batch_size], is_large=is_large
+                    )
                     errors = 0
                 except Exception:
                     errors += 1
                     if errors == 1:
-                        logger.exception("notifications failed channel=%d", wait.channel_id)
-                    if errors >= MOST_ERRORS:
+                        logger.exception("notifications failed channel=%d", batch.channel_id)
+                    if errors >= MAX_ERRORS:
                         break
-            self._put_off(wait)
+            self._schedule_retry(batch)
         finally:
-            self.moments.close(wait)
+            self.delay_queue.close(batch)
 
-    def _put_off(self, wait: Wait) -> None:
+    def _schedule_retry(self, batch: DelayedBatch) -> None:
         """Plan another attempt for people who were not looked at, or give them up."""
-        left = self.moments.left(wait)
-        if left and wait.tries + 1 < MOST_TRIES:
-            self.moments.put_off(wait, left, self.world.wall_ms() + AGAIN_MS * 2**wait.tries)
-        elif left:
-            self.moments.drop(wait, left)
-            logger.error("notifications given up channel=%d people=%d", wait.channel_id, len(left))
+        remaining = self.delay_queue.remaining_users(batch)
+        if remaining and batch.attempts + 1 < MAX_ATTEMPTS:
+            self.delay_queue.schedule_retry(
+                batch, remaining, self.runtime.wall_ms() + RETRY_DELAY_MS * 2**batch.attempts
+            )
+        elif remaining:
+            self.delay_queue.drop(batch, remaining)
+            logger.error(
+                "notifications given up channel=%d people=%d", batch.channel_id, len(remaining)
+            )
 
-    async def _look_at(self, wait: Wait, people: list[int], *, is_large: bool) -> None:
-        channel_id = wait.channel_id
-        await self.readers.load(people)
-        posts = self.moments.posts(channel_id)
-        await self.world.load_users({each.author_id for each in posts})
-        oldest = min((each.id for each in posts), default=0)
-        read = await self.judge.read_in(people, channel_id, oldest)
-        key = await self.world.home_of(channel_id) or channel_id
-        home = await self._home(key)
-        began = time.monotonic()
-        for i, user_id in enumerate(people):
-            sent = self._notify(home, user_id, wait, read.get(user_id, 0))
-            wait.people.discard(user_id)
+    async def _notify_users(
+        self, batch: DelayedBatch, user_ids: list[int], *, is_large: bool
+    ) -> None:
+        channel_id = batch.channel_id
+        await self.recipients.load(user_ids)
+        posts = self.delay_queue.get_posts(channel_id)
+        await self.runtime.load_users({post.author_id for post in posts})
+        oldest = min((post.id for post in posts), default=0)
+        read = await self.evaluator.load_read_positions(user_ids, channel_id, oldest)
+        key = await self.runtime.aggregate_id_of(channel_id) or channel_id
+        aggregate = await self._get_aggregate(key)
+        started_at = time.monotonic()
+        for i, user_id in enumerate(user_ids):
+            sent = self._notify(aggregate, user_id, batch, read.get(user_id, 0))
+            batch.user_ids.discard(user_id)
             if sent and is_large:
-                await self._yield()
-            elif not i % 8 and time.monotonic() - began > SLICE_S:
+                await self._throttle()
+            elif not i % 8 and time.monotonic() - started_at > SLICE_S:
                 await asyncio.sleep(PAUSE_S)
-                await self.world.calls.let_pass()
+                await self.runtime.load.wait_for_idle()
             else:
                 continue
             # The guild may have been dropped from memory, or deleted.
-            home = await self._home(key)
-            began = time.monotonic()
+            aggregate = await self._get_aggregate(key)
+            started_at = time.monotonic()
 
-    def _note_message(self) -> None:
-        self._wrote = time.monotonic()
+    def _on_message(self) -> None:
+        self._last_message_at = time.monotonic()
 
-    async def _yield(self) -> None:
+    async def _throttle(self) -> None:
         """Wait until the last notifications are sent and the event loop has time."""
-        started = began = time.monotonic()
-        self._sent += 1
-        while began - started < MOST_SPACE_S:
-            is_quiet = began - self._wrote > QUIET_S
-            space_s = SPACE_S
+        started = started_at = time.monotonic()
+        self._sent_count += 1
+        while started_at - started < MAX_SEND_INTERVAL_S:
+            is_quiet = started_at - self._last_message_at > QUIET_PERIOD_S
+            interval_s = SEND_INTERVAL_S
             if not is_quiet:
-                space_s = BUSY_SPACE_S if self._sent % IN_A_ROW else ROW_SPACE_S
-            await asyncio.sleep(space_s)
+                interval_s = (
+                    BUSY_SEND_INTERVAL_S if self._sent_count % BURST_SIZE else BURST_PAUSE_S
+                )
+            await asyncio.sleep(interval_s)
             now = time.monotonic()
-            late_s = now - began - space_s
-            await self.world.calls.let_pass()
-            began = time.monotonic()
-            if late_s < LATE_S and self.outbox.size <= UNDER_WAY:
+            lag_s = now - started_at - interval_s
+            await self.runtime.load.wait_for_idle()
+            started_at = time.monotonic()
+            if lag_s < MAX_LOOP_LAG_S and self.outbox.size <= MAX_IN_FLIGHT:
                 break
 
-    async def _home(self, key: int) -> Home:
-        return self.world.homes.get(key) or await self.world.home(key)
+    async def _get_aggregate(self, key: int) -> Aggregate:
+        return self.runtime.aggregates.get(key) or await self.runtime.load_aggregate(key)
 
-    def _notify(self, home: Home, user_id: int, wait: Wait, read_id: int) -> bool:
+    def _notify(
+        self, aggregate: Aggregate, user_id: int, batch: DelayedBatch, read_id: int
+    ) -> bool:
         """Notify a person of the messages of a channel that are still wanted, if there are any."""
-        channel_id = wait.channel_id
-        due = self.moments.collect(channel_id, user_id, read_id)
+        channel_id = batch.channel_id
+        due = self.delay_queue.collect(channel_id, user_id, read_id)
         if due is None:
             return False
-        if due.is_plain and user_id not in self.readers.listeners:
+        if due.is_plain and user_id not in self.recipients.keyword_users:
             # Most people in a busy channel were notified just before.
-            place = due.posts[0].guild_id, channel_id
-            wait_ms = self.shown.next_ms(user_id, place, ("message",)) - self.world.wall_ms()
-            if wait_ms > 0 and self.readers.seems_away(user_id):
-                self._defer(wait, user_id, due, wait_ms)
+            location = due.posts[0].guild_id, channel_id
+            wait_ms = (
+                self.grouper.next_allowed_ms(user_id, location, ("message",))
+                - self.runtime.wall_ms()
+            )
+            if wait_ms > 0 and self.recipients.is_offline(user_id):
+                self._defer(batch, user_id, due, wait_ms)
                 return False
-        wanted: list[tuple[Post, Verdict]] = []
-        verdicts: dict[int, Verdict] = {}
-        delay_ms = self.readers.wishes(user_id).preferences.delay_s * 1000
-        oldest_ms = self.world.wall_ms() - delay_ms - MOST_AGE_MS
+        wanted: list[tuple[NotifiablePost, NotificationVerdict]] = []
+        verdicts: dict[int, NotificationVerdict] = {}
+        delay_ms = self.recipients.get_settings(user_id).preferences.delay_s * 1000
+        oldest_ms = self.runtime.wall_ms() - delay_ms - MAX_NOTIFY_AGE_MS
         for post in due.posts:
             if post.author_id == user_id:
                 continue
             # Ordinary messages of one author lead to the same decision.
-            is_plain = post.id > read_id and not post.names and self.judge.exists(post)
+            is_plain = (
+                post.id > read_id and not post.has_mentions and self.evaluator.message_exists(post)
+            )
             verdict = verdicts.get(post.author_id) if is_plain else None
             if verdict is None:
-                verdict = self.judge.verdict(home, user_id, post, read_id)
-            if is_plain and user_id not in self.readers.listeners:
+                verdict = self.evaluator.evaluate(aggregate, user_id, post, read_id)
+            if is_plain and user_id not in self.recipients.keyword_users:
                 verdicts[post.author_id] = verdict
             if verdict.when in ("now", "later") and post.at_ms < oldest_ms:
-                # Mentions and direct messages go into the next mail.
-                verdict = Verdict("digest" if verdict.rule in URGENT else "never", "too_old")
+                # Mentions and direct messages go into the next email.
+                verdict = NotificationVerdict(
+                    "digest" if verdict.rule in URGENT_RULES else "never", "too_old"
+                )
             if verdict.when in ("now", "later"):
                 wanted.append((post, verdict))
             else:
-                self._explain(user_id, post, verdict)
+                self._record_decision(user_id, post, verdict)
         if not wanted:
             return False
-        now_ms, at_ms = self.world.wall_ms(), 0
+        now_ms, at_ms = self.runtime.wall_ms(), 0
         if all(verdict.when == "later" for _, verdict in wanted):
             at_ms = min(verdict.until_ms or 0 for _, verdict in wanted)
             if due.earlier_id:
                 # In a busy channel, the messages that are looked at again are always new.
                 at_ms -= max(wanted[0][0].at_ms - created_ms(due.earlier_id), 0)
         if at_ms <= now_ms:
-            kinds: list[Kind] = [KINDS[verdict.rule] for _, verdict in wanted]
-            place = wanted[0][0].guild_id, channel_id
-            at_ms = self.shown.next_ms(user_id, place, kinds)
-        return_ms = int(self.world.activity.return_s(user_id) * 1000)
+            kinds: list[NotificationKind] = [KIND_BY_RULE[verdict.rule] for _, verdict in wanted]
+            location = wanted[0][0].guild_id, channel_id
+            at_ms = self.grouper.next_allowed_ms(user_id, location, kinds)
+        return_ms = int(self.runtime.activity.remaining_grace_s(user_id) * 1000)
         wait_ms = max(at_ms - now_ms, return_ms)
         if wait_ms > 0:
-            self._defer(wait, user_id, due, wait_ms)
+            self._defer(batch, user_id, due, wait_ms)
             return False
-        self._send(home, user_id, wanted, wait.n, due.earlier)
+        self._enqueue(aggregate, user_id, wanted, batch.journal_row, due.earlier)
         return True
 
-    def _defer(self, wait: Wait, user_id: int, due: Due, wait_ms: int) -> None:
+    def _defer(self, batch: DelayedBatch, user_id: int, due: DueMessages, wait_ms: int) -> None:
         """Look at a person again later."""
         # After a crash, a person who was notified of the channel already is not told of more.
-        n = wait.n if wait_ms <= SAVED_AFTER_MS else 0
-        self.moments.defer(wait.channel_id, user_id, due, n, self.world.wall_ms() + wait_ms)
-        self.first.deferred(wait.channel_id, user_id)
+        journal_row = batch.journal_row if wait_ms <= PERSIST_THRESHOLD_MS else 0
+        self.delay_queue.defer(
+            batch.channel_id, user_id, due, journal_row, self.runtime.wall_ms() + wait_ms
+        )
+        self.fanout.remove_candidate(batch.channel_id, user_id)
 
-    def _send(
-        self, home: Home, user_id: int, posts: list[tuple[Post, Verdict]], n: int, earlier: int = 0
+    def _enqueue(
+        self,
+        aggregate: Aggregate,
+        user_id: int,
+        posts: list[tuple[NotifiablePost, NotificationVerdict]],
+        journal_row: int,
+        earlier: int = 0,
     ) -> None:
         """Put the notification of a channel into the outbox. `earlier` messages only count."""
         newest = posts[-1][0]
-        message = readable(self.world.log.get(newest.channel_id, newest.id))
-        place = place_of(home, newest.channel_id)
-        if message is None or place is None:
+        message = try_decode_message(self.runtime.log.get(newest.channel_id, newest.id))
+        location = get_channel_location(aggregate, newest.channel_id)
+        if message is None or location is None:
             return
-        kinds: list[Kind] = [KINDS[each.rule] for _, each in posts]
-        kind = min(kinds, key=ORDER.index)
-        text, count = self._may_show_text(user_id), len(posts) + earlier
-        texts = self.readers.texts(user_id)
-        draft = self.shown.draft(user_id, place, message.id, kind, count, texts, text=text)
-        parcel = Parcel(
+        kinds: list[NotificationKind] = [KIND_BY_RULE[each.rule] for _, each in posts]
+        kind = min(kinds, key=KINDS_BY_URGENCY.index)
+        text, count = self._can_show_text(user_id), len(posts) + earlier
+        texts = self.recipients.get_translations(user_id)
+        render = self.grouper.add_messages(
+            user_id, location, message.id, kind, count, texts, text=text
+        )
+        job = PushJob(
             user_id=user_id,
-            notice=draft(self._tell(home, user_id, message)),
+            notification=render(self._summarize(aggregate, user_id, message)),
             posts=posts,
-            n=n,
-            draft=draft,
+            journal_row=journal_row,
+            render=render,
             edited_ms=message.edited_at_ms,
         )
-        self.outbox.put(parcel)
+        self.outbox.put(job)
 
-    async def _renew(self, parcel: Parcel) -> bool:
+    async def _refresh_content(self, job: PushJob) -> bool:
         """Give a notification the present text of its message. Return False if that is gone.
 
         It is also gone for a person who has lost access to the channel.
         """
-        if parcel.draft is None:
-            if parcel.notice.kind == "reminder" and parcel.notice.message_id:
-                parcel.notice = await self._reminder(parcel)
+        if job.render is None:
+            if job.notification.kind == "reminder" and job.notification.message_id:
+                job.notification = await self._refresh_reminder(job)
             return True
-        if not parcel.posts:
+        if not job.posts:
             return False  # Another device came first, and found the message gone.
-        newest = parcel.posts[-1][0]
-        home = await self._home(newest.guild_id or newest.channel_id)
-        message = readable(self.world.log.get(newest.channel_id, newest.id))
+        newest = job.posts[-1][0]
+        aggregate = await self._get_aggregate(newest.guild_id or newest.channel_id)
+        message = try_decode_message(self.runtime.log.get(newest.channel_id, newest.id))
         if message is None:
-            self.judge.lose(newest)
-        if message is None or not self.judge.may_read(home, parcel.user_id, newest.channel_id):
-            await self._is_wanted(parcel)
-            parcel.posts, parcel.settled = [], True
+            self.evaluator.mark_deleted(newest)
+        if message is None or not self.evaluator.can_read(
+            aggregate, job.user_id, newest.channel_id
+        ):
+            await self._should_retry(job)
+            job.posts, job.settled = [], True
             return False
-        if message.edited_at_ms != parcel.edited_ms:
-            await self.world.load_users([message.author_id])
-            parcel.notice = parcel.draft(self._tell(home, parcel.user_id, message))
-            parcel.edited_ms = message.edited_at_ms
+        if message.edited_at_ms != job.edited_ms:
+            await self.runtime.load_users([message.author_id])
+            job.notification = job.render(self._summarize(aggregate, job.user_id, message))
+            job.edited_ms = message.edited_at_ms
         return True
 
-    async def _reminder(self, parcel: Parcel) -> Notice:
+    async def _refresh_reminder(self, job: PushJob) -> Notification:
         """Return a reminder with the present text of its message, unless it tells no text."""
-        notice, user_id = parcel.notice, parcel.user_id
-        message = readable(self.world.log.get(notice.channel_id, notice.message_id))
-        home = await self._home(notice.guild_id or notice.channel_id)
-        await self.readers.load([user_id])
-        if message is None or not self.judge.may_read(home, user_id, notice.channel_id):
-            words = self.readers.texts(user_id).notices
-            return replace(notice, title=words.hidden["reminder"], body=words.reminder_lost)
-        if message.edited_at_ms is None or not notice.body:
-            return notice
-        await self.world.load_users([message.author_id])
-        return replace(notice, body=truncate(self._tell(home, user_id, message).text, SUMMARY))
-
-    def _tell(self, home: Home, user_id: int, message: Message) -> Told:
-        """Return a message as one person may see it."""
-        texts = self.readers.texts(user_id)
-        zone = self.readers.wishes(user_id).preferences.time_zone
-        return told_of(
-            home, message, lambda id: self.judge.may_read(home, user_id, id), texts, zone
+        notification, user_id = job.notification, job.user_id
+        message = try_decode_message(
+            self.runtime.log.get(notification.channel_id, notification.message_id)
+        )
+        aggregate = await self._get_aggregate(notification.guild_id or notification.channel_id)
+        await self.recipients.load([user_id])
+        if message is None or not self.evaluator.can_read(
+            aggregate, user_id, notification.channel_id
+        ):
+            strings = self.recipients.get_translations(user_id).notifications
+            return replace(
+                notification, title=strings.hidden["reminder"], body=strings.reminder_lost
+            )
+        if message.edited_at_ms is None or not notification.body:
+            return notification
+        await self.runtime.load_users([message.author_id])
+        return replace(
+            notification,
+            body=truncate(self._summarize(aggregate, user_id, message).text, MAX_SUMMARY_LENGTH),
         )
 
-    def _may_show_text(self, user_id: int) -> bool:
+    def _summarize(self, aggregate: Aggregate, user_id: int, message: Message) -> MessageExcerpt:
+        """Return a message as one person may see it."""
+        texts = self.recipients.get_translations(user_id)
+        zone = self.recipients.get_settings(user_id).preferences.time_zone
+        return summarize_message(
+            aggregate,
+            message,
+            lambda id: self.evaluator.can_read(aggregate, user_id, id),
+            texts,
+            zone,
+        )
+
+    def _can_show_text(self, user_id: int) -> bool:
         """Return whether a person wants text in notifications. Ways apply the operator's rule."""
-        return self.readers.wishes(user_id).preferences.show_text
+        return self.recipients.get_settings(user_id).preferences.show_text
 
-    async def _is_wanted(self, parcel: Parcel) -> bool:
+    async def _should_retry(self, job: PushJob) -> bool:
         """Look again at a notification that could not be sent."""
-        user_id = parcel.user_id
-        if not parcel.posts:
+        user_id = job.user_id
+        if not job.posts:
             return True
-        newest = parcel.posts[-1][0]
-        home = await self._home(newest.guild_id or newest.channel_id)
-        await self.readers.load([user_id])
-        read = await self.judge.read_in([user_id], newest.channel_id, parcel.posts[0][0].id)
-        left: list[tuple[Post, Verdict]] = []
-        for post, _ in parcel.posts:
-            verdict = self.judge.verdict(home, user_id, post, read.get(user_id, 0))
+        newest = job.posts[-1][0]
+        aggregate = await self._get_aggregate(newest.guild_id or newest.channel_id)
+        await self.recipients.load([user_id])
+        read = await self.evaluator.load_read_positions(
+            [user_id], newest.channel_id, job.posts[0][0].id
+        )
+        remaining: list[tuple[NotifiablePost, NotificationVerdict]] = []
+        for post, _ in job.posts:
+            verdict = self.evaluator.evaluate(aggregate, user_id, post, read.get(user_id, 0))
             if verdict.when in ("now", "later"):
-                left.append((post, verdict))
-            elif not parcel.settled:
-                self._explain(user_id, post, verdict)
-        before, parcel.posts = len(parcel.posts), left
-        if left and left[-1][0] is not newest:
+                remaining.append((post, verdict))
+            elif not job.settled:
+                self._record_decision(user_id, post, verdict)
+        before, job.posts = len(job.posts), remaining
+        if remaining and remaining[-1][0] is not newest:
             # The text belongs to a message that is gone. The others count already.
-            self._send(home, user_id, left, 0, -before)
+            self._enqueue(aggregate, user_id, remaining, 0, -before)
             return False
-        return bool(left)
+        return bool(remaining)
 
-    def _told(self, parcel: Parcel, outcome: Outcome, way: str, reason: str) -> None:
+    def _record_outcome(self, job: PushJob, outcome: Outcome, transport: str, reason: str) -> None:
         """Remember what became of a notification."""
-        add, user_id = self.explained.add, parcel.user_id
-        for post, verdict in parcel.posts:
+        add, user_id = self.decision_log.add, job.user_id
+        for post, verdict in job.posts:
             if outcome == "no_device":
                 add(user_id, post, "never", outcome)
             else:
-                add(user_id, post, outcome, verdict.rule, way=way, detail=reason, soon=True)
-        notice = parcel.notice
+                add(
+                    user_id,
+                    post,
+                    outcome,
+                    verdict.rule,
+                    transport=transport,
+                    detail=reason,
+                    urgent=True,
+                )
+        notification = job.notification
         if outcome != "waiting":
-            self._settle(parcel)
-        if outcome == "sent" and notice.kind in ("message", "mention", "dm"):
-            self.shown.delivered(user_id, notice.tag)
-            if not self.shown.has(user_id, notice.tag):
-                self._clear(user_id, notice.tag)  # It was read while it was on its way.
+            self._mark_delivered(job)
+        if outcome == "sent" and notification.kind in ("message", "mention", "dm"):
+            self.grouper.mark_delivered(user_id, notification.tag)
+            if not self.grouper.has_unread(user_id, notification.tag):
+                self._dismiss(user_id, notification.tag)  # It was read while it was on its way.
 
-    def _settle(self, parcel: Parcel) -> None:
+    def _mark_delivered(self, job: PushJob) -> None:
         """Note that a reminder or a refusal needs no repetition after a crash."""
-        notice = parcel.notice
-        if notice.tag.startswith(TAG):
-            params, refused = {"user_id": parcel.user_id}, Refusal(int(notice.tag[len(TAG) :]))
-            work = call(self.world, OPERATIONS["settle_refusal"], SYSTEM, params, refused)
-            self.world.tasks.start(work, name="settle-refusal")
-        if notice.kind == "reminder" and notice.message_id:
-            params, body = {"user_id": parcel.user_id}, Pushed([notice.message_id])
-            work = call(self.world, OPERATIONS["settle_reminders"], SYSTEM, params, body)
-            self.world.tasks.start(work, name="settle-reminder")
+        notification = job.notification
+        if notification.tag.startswith(NOTIFICATION_TAG_PREFIX):
+            params, failure = (
+                {"user_id": job.user_id},
+                FailureNotified(int(notification.tag[len(NOTIFICATION_TAG_PREFIX) :])),
+            )
+            work = dispatch(self.runtime, OPERATIONS["settle_refusal"], SYSTEM, params, failure)
+            self.runtime.tasks.start(work, name="settle-refusal")
+        if notification.kind == "reminder" and notification.message_id:
+            params, body = {"user_id": job.user_id}, DeliveredReminders([notification.message_id])
+            work = dispatch(self.runtime, OPERATIONS["settle_reminders"], SYSTEM, params, body)
+            self.runtime.tasks.start(work, name="settle-reminder")
 
-    def _explain(self, user_id: int, post: Post, verdict: Verdict) -> None:
+    def _record_decision(
+        self, user_id: int, post: NotifiablePost, verdict: NotificationVerdict
+    ) -> None:
         if verdict.rule == "active":
-            self._hold(user_id, post)
+            self._suppress(user_id, post)
         result = "digest" if verdict.when == "digest" else "never"
-        self.explained.add(user_id, post, result, verdict.rule, verdict.until_ms)
+        self.decision_log.add(user_id, post, result, verdict.rule, verdict.until_ms)
 
     # Commits: what was read, settings, and calls
 
-    def receive(self, home: Home | None, before: Views | None, commit: Commit) -> None:
+    def on_commit(
+        self, aggregate: Aggregate | None, before: VisibilityIndex | None, commit: Commit
+    ) -> None:
         """Note what a commit changes for notifications."""
-        for noun in commit.delete:
-            if isinstance(noun, Token):
-                self.outbox.log_out(noun.user_id)
-        for event in commit.tell:
+        for entity in commit.delete:
+            if isinstance(entity, Token):
+                self.outbox.on_logout(entity.user_id)
+        for event in commit.events:
             if isinstance(event, MessageAck):
-                self._acknowledged(event.user, event.channel, event.message_id)
-            elif type(event) in CHANGES:
-                self.readers.forget(event.user_id)
-                self.first.forget(event.user_id)
+                self._on_read(event.user, event.channel, event.message_id)
+            elif type(event) in INVALIDATING_EVENTS:
+                self.recipients.invalidate(event.user_id)
+                self.fanout.invalidate(event.user_id)
             elif isinstance(event, (MessageReminderDue, ScheduledMessageRefused, EventReminder)):
-                notice = replace(event.notice, badge=self.shown.badge(event.user))
-                parcel = Parcel(user_id=event.user, notice=notice)
-                if self.readers.is_active(event.user):
-                    self._settle(parcel)
+                notification = replace(event.notice, badge=self.grouper.badge_count(event.user))
+                job = PushJob(user_id=event.user, notification=notification)
+                if self.recipients.is_active(event.user):
+                    self._mark_delivered(job)
                 else:
-                    self.outbox.put(parcel)
+                    self.outbox.put(job)
             elif isinstance(event, CallUpdate):
-                self._rang(event.call, frozenset(event.call.ringing))
+                self._on_ringing_changed(event.call, frozenset(event.call.ringing))
             elif isinstance(event, CallDelete):
-                self._rang(event.call, frozenset())
+                self._on_ringing_changed(event.call, frozenset())
 
-    def _acknowledged(self, user_id: int, channel_id: int, message_id: int) -> None:
+    def _on_read(self, user_id: int, channel_id: int, message_id: int) -> None:
         """Take the notifications of a channel away from all devices, because it was read."""
-        read = self.shown.read(user_id, channel_id, message_id)
+        read = self.grouper.mark_read(user_id, channel_id, message_id)
         if read is None:
             return
         tags, delivered = read
         for tag in tags:
-            for parcel in self.outbox.cancel(user_id, tag):
-                for post, _ in parcel.posts if not parcel.settled else ():
-                    self.explained.add(user_id, post, "never", "read")
+            for job in self.outbox.cancel(user_id, tag):
+                for post, _ in job.posts if not job.settled else ():
+                    self.decision_log.add(user_id, post, "never", "read")
             if delivered:
-                self._clear(user_id, tag)
+                self._dismiss(user_id, tag)
 
-    def _clear(self, user_id: int, tag: str) -> None:
-        texts = self.readers.texts(user_id)
-        notice = read_notice(tag, self.world.wall_ms(), self.shown.badge(user_id), texts)
-        self.outbox.put(Parcel(user_id=user_id, notice=notice))
+    def _dismiss(self, user_id: int, tag: str) -> None:
+        texts = self.recipients.get_translations(user_id)
+        notification = build_dismissal(
+            tag, self.runtime.wall_ms(), self.grouper.badge_count(user_id), texts
+        )
+        self.outbox.put(PushJob(user_id=user_id, notification=notification))
 
-    def _rang(self, call: Call, ringing: frozenset[int]) -> None:
+    def _on_ringing_changed(self, call: Call, ringing: frozenset[int]) -> None:
         """Notify people who are called, and take the notification away when ringing ends."""
         before = self._ringing.pop(call.channel_id, frozenset())
         if ringing:
             self._ringing[call.channel_id] = ringing
         for user_id in before - ringing:
             if not self.outbox.cancel(user_id, call_tag(call.channel_id)):
-                self._clear(user_id, call_tag(call.channel_id))
-        if ringing - before and self.world.ways:
-            self.world.tasks.start(self._ring(call, ringing - before), name="notify-call")
+                self._dismiss(user_id, call_tag(call.channel_id))
+        if ringing - before and self.runtime.notifications.push_transports:
+            self.runtime.tasks.start(self._notify_call(call, ringing - before), name="notify-call")
 
-    async def _ring(self, call: Call, people: frozenset[int]) -> None:
-        home = await self._home(call.channel_id)
-        place = place_of(home, call.channel_id)
-        if home.snapshot is None or place is None:
+    async def _notify_call(self, call: Call, user_ids: frozenset[int]) -> None:
+        aggregate = await self._get_aggregate(call.channel_id)
+        location = get_channel_location(aggregate, call.channel_id)
+        if aggregate.snapshot is None or location is None:
             return
-        caller = next(iter(home.snapshot.voice_states), 0)
-        post = Post(
+        caller = next(iter(aggregate.snapshot.voice_states), 0)
+        post = NotifiablePost(
             id=call.message_id,
             channel_id=call.channel_id,
             guild_id=0,
             author_id=caller,
             at_ms=created_ms(call.message_id),
-            places=(call.channel_id,),
+            channel_ancestry=(call.channel_id,),
             call=True,
         )
-        await self.readers.load(people)
-        await self.world.load_users([caller])
-        for user_id in people:
-            verdict = self.judge.verdict(home, user_id, post, 0)
+        await self.recipients.load(user_ids)
+        await self.runtime.load_users([caller])
+        for user_id in user_ids:
+            verdict = self.evaluator.evaluate(aggregate, user_id, post, 0)
             if verdict.when != "now":
-                self._explain(user_id, post, verdict)
+                self._record_decision(user_id, post, verdict)
                 continue
-            notice = call_notice(
-                place,
-                name_in(home, caller),
-                icon_of(home.user(caller)),
-                self.world.wall_ms(),
-                self.readers.texts(user_id),
-                text=self._may_show_text(user_id),
+            notification = build_call_notification(
+                location,
+                get_display_name(aggregate, caller),
+                notification_icon(aggregate.user(caller)),
+                self.runtime.wall_ms(),
+                self.recipients.get_translations(user_id),
+                text=self._can_show_text(user_id),
             )
-            self.outbox.put(Parcel(user_id=user_id, notice=notice, posts=[(post, verdict)]))
+            self.outbox.put(
+                PushJob(user_id=user_id, notification=notification, posts=[(post, verdict)])
+            )

@@ -5,56 +5,56 @@ from typing import Any
 from msgspec import UNSET
 from msgspec.structs import replace
 
-from hearth.core.events.notifying import NotificationPreferencesUpdate
-from hearth.core.limits import Rate
-from hearth.core.models.notifying import (
-    MOST_DECISIONS,
-    PREFERENCES,
+from hearth.core.notifications.events import NotificationPreferencesUpdate
+from hearth.core.notifications.models import (
+    MAX_DECISIONS,
+    PREFERENCES_SETTING_KIND,
     DecisionObject,
-    Preferences,
+    NotificationPreferences,
     PreferencesObject,
     PreferencesPatch,
     decision_object,
-    merged,
+    merge_decisions,
+    parse_preferences,
     preferences_object,
-    preferences_of,
     preferences_row,
 )
 from hearth.core.operations import operation
-from hearth.world.scopes import AsPerson
-from hearth.world.world import World
+from hearth.core.rate_limits import Rate
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import HumanScope
 
 
-async def preferences(world: World, user_id: int) -> Preferences:
+async def load_preferences(runtime: Runtime, user_id: int) -> NotificationPreferences:
     """Return a person's notification preferences."""
-    return preferences_of(await world.directory.setting(user_id, PREFERENCES))
+    return parse_preferences(await runtime.metadata.setting(user_id, PREFERENCES_SETTING_KIND))
 
 
 @operation("GET", "/users/@me/notification-preferences", anywhere=True)
-async def get_notification_preferences(here: AsPerson) -> PreferencesObject:
+async def get_notification_preferences(scope: HumanScope) -> PreferencesObject:
     """Return the caller's notification preferences."""
-    return preferences_object(await preferences(here.world, here.who.user_id))
+    return preferences_object(await load_preferences(scope.runtime, scope.caller.user_id))
 
 
 @operation("PATCH", "/users/@me/notification-preferences", rate=Rate(30, per=60), commits=True)
 async def update_notification_preferences(
-    here: AsPerson, body: PreferencesPatch
+    scope: HumanScope, body: PreferencesPatch
 ) -> PreferencesObject:
     """Change the caller's notification preferences."""
-    world, me = here.world, here.who.user_id
-    before = await preferences(world, me)
-    after = replace(before, **_changes(body))
-    shown = preferences_object(after)
+    runtime, me = scope.runtime, scope.caller.user_id
+    before = await load_preferences(runtime, me)
+    after = replace(before, **_changed_fields(body))
+    result = preferences_object(after)
     if after != before:
-        told = NotificationPreferencesUpdate(me, shown)
-        await world.commit(here.home, [], [], [told], [preferences_row(me, after)])
-    return shown
+        event = NotificationPreferencesUpdate(me, result)
+        await runtime.commit(scope.aggregate, [], [], [event], [preferences_row(me, after)])
+    return result
 
 
-def _changes(body: PreferencesPatch) -> dict[str, Any]:
+def _changed_fields(body: PreferencesPatch) -> dict[str, Any]:
     """Return the fields that a request changes, as they are stored: lists without repetitions."""
-    named = ("delay_s", "time_zone", "show_text", "mail")
-    changes: dict[str, Any] = {name: getattr(body, name) for name in named}
+    names = ("delay_s", "time_zone", "show_text", "mail")
+    changes: dict[str, Any] = {name: getattr(body, name) for name in names}
     if body.keywords is not UNSET:
         plain = (" ".join(keyword.split()) for keyword in body.keywords)
         changes["keywords"] = tuple(dict.fromkeys(plain))
@@ -66,8 +66,10 @@ def _changes(body: PreferencesPatch) -> dict[str, Any]:
 
 
 @operation("GET", "/users/@me/notification-decisions")
-async def list_notification_decisions(here: AsPerson) -> list[DecisionObject]:
+async def list_notification_decisions(scope: HumanScope) -> list[DecisionObject]:
     """Return why the caller was or was not notified of the last 50 messages, newest first."""
-    world, me = here.world, here.who.user_id
-    last = merged(await world.directory.decisions(me), world.fresh_decisions(me))
-    return [decision_object(each) for each in reversed(last[-MOST_DECISIONS:])]
+    runtime, me = scope.runtime, scope.caller.user_id
+    last = merge_decisions(
+        await runtime.metadata.list_decisions(me), runtime.notifications.unsaved_decisions(me)
+    )
+    return [decision_object(each) for each in reversed(last[-MAX_DECISIONS:])]

@@ -1,1 +1,1 @@
-"""OAuth2 and OpenID Connect, and applications that people add to their guilds."""
+"""The OAuth2 and OpenID Connect provider, and application installs in guilds."""

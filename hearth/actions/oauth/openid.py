@@ -7,10 +7,11 @@ from typing import TYPE_CHECKING, Any
 
 import msgspec
 
-from hearth.actions.oauth.authorizations import AsBearer
-from hearth.actions.people.users import my_user
-from hearth.core.models.oauth import (
-    SCOPES,
+from hearth.actions.oauth.authorizations import BearerScope
+from hearth.actions.users.users import render_own_user
+from hearth.core.encryption import NONCE_BYTES, seal, unseal
+from hearth.core.oauth.models import (
+    OAUTH_SCOPES,
     AccessToken,
     KeyObject,
     KeysObject,
@@ -18,21 +19,20 @@ from hearth.core.models.oauth import (
     UserInfoObject,
 )
 from hearth.core.operations import operation
-from hearth.core.seal import NONCE_BYTES, seal, unseal
-from hearth.world.bearers import digest
-from hearth.world.scopes import Open
-from hearth.world.world import World
+from hearth.runtime.oauth import hash_secret
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import PublicScope
 
 if TYPE_CHECKING:
     from joserfc.jwk import RSAKey
 
-ID_TOKEN_S = 3600
+ID_TOKEN_TTL_S = 3600
 """Seconds for which an ID token is valid."""
 
-_USE = "key for ID tokens"
+_KEY_PURPOSE = "key for ID tokens"
 
 
-def discovery(origin: str) -> dict[str, Any]:
+def build_discovery_document(origin: str) -> dict[str, Any]:
     """Return the document from which libraries learn all addresses."""
     api = f"{origin}/api/oauth2"
     methods = ["client_secret_basic", "client_secret_post", "none"]
@@ -43,7 +43,7 @@ def discovery(origin: str) -> dict[str, Any]:
         "revocation_endpoint": f"{api}/token/revoke",
         "userinfo_endpoint": f"{api}/userinfo",
         "jwks_uri": f"{api}/keys",
-        "scopes_supported": SCOPES,
+        "scopes_supported": OAUTH_SCOPES,
         "claims_supported": UserInfoObject.__struct_fields__,
         "response_types_supported": ["code"],
         "response_modes_supported": ["query"],
@@ -58,78 +58,80 @@ def discovery(origin: str) -> dict[str, Any]:
 
 
 @operation("GET", "/oauth2/keys")
-async def get_public_keys(here: Open) -> KeysObject:
+async def get_public_keys(scope: PublicScope) -> KeysObject:
     """Return the public key that verifies ID tokens."""
-    key = await _signing_key(here.world)
+    key = await _get_signing_key(scope.runtime)
     public: dict[str, Any] = dict(key.as_dict(private=False))
     return KeysObject([KeyObject(kid=public["kid"], n=public["n"], e=public["e"])])
 
 
 @operation("GET", "/oauth2/userinfo", oauth="openid")
-async def get_openid_connect_userinfo(here: AsBearer) -> UserInfoObject:
+async def get_openid_connect_userinfo(scope: BearerScope) -> UserInfoObject:
     """Return the claims about the person that the token's scopes allow."""
-    return await _claims(here.world, here.who.user_id, here.bearer.scopes)
+    return await _build_claims(scope.runtime, scope.caller.user_id, scope.bearer.scopes)
 
 
-async def _claims(world: World, user_id: int, scopes: tuple[str, ...]) -> UserInfoObject:
-    user, claims = await my_user(world, user_id), UserInfoObject(sub=str(user_id))
+async def _build_claims(runtime: Runtime, user_id: int, scopes: tuple[str, ...]) -> UserInfoObject:
+    user, claims = await render_own_user(runtime, user_id), UserInfoObject(sub=str(user_id))
     if "identify" in scopes or "profile" in scopes:
         claims.preferred_username = user.username
         claims.nickname = user.global_name
         claims.locale = user.locale
         default = f"embed/avatars/{(user_id >> 22) % 6}"
         path = f"avatars/{user_id}/{user.avatar}" if user.avatar else default
-        claims.picture = f"{world.settings.origin}/cdn/{path}.png"
+        claims.picture = f"{runtime.settings.origin}/cdn/{path}.png"
     if "email" in scopes and user.email:
         claims.email, claims.email_verified = user.email, user.verified
     return claims
 
 
-async def id_token(world: World, token: AccessToken, access: str, nonce: str | None) -> str:
+async def create_id_token(
+    runtime: Runtime, token: AccessToken, access: str, nonce: str | None
+) -> str:
     """Return the signed ID token that goes with the access token `access`."""
     from joserfc import jwt  # Few servers need it, and the import is slow.
 
-    now_s = world.wall_ms() // 1000
+    now_s = runtime.wall_ms() // 1000
     claims: dict[str, Any] = {
-        **msgspec.to_builtins(await _claims(world, token.user_id, token.scopes)),
-        "iss": world.settings.origin,
+        **msgspec.to_builtins(await _build_claims(runtime, token.user_id, token.scopes)),
+        "iss": runtime.settings.origin,
         "aud": str(token.application_id),
         "iat": now_s,
-        "exp": now_s + ID_TOKEN_S,
-        "at_hash": base64.urlsafe_b64encode(digest(access)[:16]).rstrip(b"=").decode(),
+        "exp": now_s + ID_TOKEN_TTL_S,
+        "at_hash": base64.urlsafe_b64encode(hash_secret(access)[:16]).rstrip(b"=").decode(),
     }
     if nonce is not None:
         claims["nonce"] = nonce
-    key = await _signing_key(world)
+    key = await _get_signing_key(runtime)
     return jwt.encode({"alg": "RS256", "kid": key.kid}, claims, key)
 
 
-async def _signing_key(world: World) -> "RSAKey":
+async def _get_signing_key(runtime: Runtime) -> "RSAKey":
     """Return the key for ID tokens. Create it at first use, and if the server's key is new."""
-    async with world.keying:
-        for stored in await world.directory.signing_keys():
-            plain = unseal(world.settings.key, _USE, stored.private_key)
-            if plain is not None:
-                return await asyncio.to_thread(_opened, stored.id, plain)
-        plain = await asyncio.to_thread(_generated)
-        sealed = seal(world.settings.key, _USE, plain, secrets.token_bytes(NONCE_BYTES))
-        made = SigningKey(id=world.make_id(), private_key=sealed)
-        await world.write([made])
-        return _opened(made.id, plain)
+    async with runtime.auth.signing_key_lock:
+        for stored in await runtime.metadata.list_signing_keys():
+            der = unseal(runtime.settings.key, _KEY_PURPOSE, stored.private_key)
+            if der is not None:
+                return await asyncio.to_thread(_load_key, stored.id, der)
+        der = await asyncio.to_thread(_generate_key)
+        sealed = seal(runtime.settings.key, _KEY_PURPOSE, der, secrets.token_bytes(NONCE_BYTES))
+        row = SigningKey(id=runtime.make_id(), private_key=sealed)
+        await runtime.write([row])
+        return _load_key(row.id, der)
 
 
-def _generated() -> bytes:
+def _generate_key() -> bytes:
     from joserfc.jwk import RSAKey
 
     return RSAKey.generate_key(2048).as_der(private=True)
 
 
-def _opened(id: int, plain: bytes) -> "RSAKey":
+def _load_key(id: int, der: bytes) -> "RSAKey":
     from cryptography.hazmat.primitives.asymmetric.rsa import RSAPrivateKey
     from cryptography.hazmat.primitives.serialization import load_der_private_key
     from joserfc.jwk import RSAKey
 
     # The seal proves that this server made the key. Checking its primes again would take 50 ms.
-    private = load_der_private_key(plain, None, unsafe_skip_rsa_key_validation=True)
+    private = load_der_private_key(der, None, unsafe_skip_rsa_key_validation=True)
     assert isinstance(private, RSAPrivateKey)
     return RSAKey.import_key(private, {"kid": str(id)})

@@ -8,39 +8,39 @@ from collections.abc import Sequence
 from msgspec import Struct
 from msgspec.structs import replace
 
-from hearth.actions.bots.request_log import note_refusal
-from hearth.actions.oauth.authorize import widened
-from hearth.actions.oauth.clients import client_of, invalid_client, refusal
-from hearth.actions.oauth.incoming import grant_webhook
-from hearth.actions.oauth.installs import install
-from hearth.actions.oauth.openid import id_token
-from hearth.core.commits import Noun
-from hearth.core.errors import Refused
-from hearth.core.limits import Rate
-from hearth.core.models.guilds import guild_object
-from hearth.core.models.integrations import BOT, Install
-from hearth.core.models.oauth import (
-    SCOPES,
-    WEBHOOK,
+from hearth.actions.bots.request_log import log_failure
+from hearth.actions.oauth.authorize import extend_authorization
+from hearth.actions.oauth.clients import authenticate_client, invalid_client_error, oauth_error
+from hearth.actions.oauth.incoming_webhooks import grant_webhook
+from hearth.actions.oauth.installs import install_in_guild
+from hearth.actions.oauth.openid import create_id_token
+from hearth.core.commits import Entity
+from hearth.core.errors import ApiError
+from hearth.core.guilds.models import guild_object
+from hearth.core.oauth.integrations import BOT_SCOPE, InstallRequest
+from hearth.core.oauth.models import (
+    OAUTH_SCOPES,
+    WEBHOOK_SCOPE,
     AccessToken,
     AuthorizationCode,
+    OAuthTokenObject,
     RevokeForm,
     TokenForm,
-    TokenObject,
-    scopes_in,
+    parse_scopes,
 )
-from hearth.core.models.users import Application
 from hearth.core.operations import OPERATIONS, SYSTEM, operation
-from hearth.core.ports.failures import Conflict
-from hearth.world.bearers import as_person, digest, is_active
-from hearth.world.gate import call
-from hearth.world.scopes import OfUser, Open
-from hearth.world.world import World
+from hearth.core.ports.errors import ConflictError
+from hearth.core.rate_limits import Rate
+from hearth.core.users.models import Application
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.oauth import hash_secret, is_active, user_principal
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import PublicScope, SystemUserScope
 
-TOKEN_S = 604_800
+ACCESS_TOKEN_TTL_S = 604_800
 """Seconds for which an access token is valid."""
 
-MOST_TOKENS = 50
+MAX_TOKENS = 50
 """Maximum tokens of one person for one application. A further one replaces the oldest."""
 
 RATE = Rate(100, per=10)
@@ -50,7 +50,7 @@ _BAD_CODE = "The code is unknown, has expired or was used."
 _BAD_REFRESH = "The refresh token is unknown, was used or was revoked."
 
 
-class Issue(Struct):
+class TokenGrant(Struct):
     """A token to store, and the hash of the code or refresh token that it uses up."""
 
     token: AccessToken
@@ -59,186 +59,217 @@ class Issue(Struct):
 
 
 @operation("POST", "/oauth2/token", rate=RATE, quiet=True)
-async def create_oauth2_token(here: Open, body: TokenForm) -> TokenObject:
+async def create_oauth2_token(scope: PublicScope, body: TokenForm) -> OAuthTokenObject:
     """Return a Bearer token for a code, a refresh token, or the application's own credentials."""
-    world, application = here.world, await client_of(here, body)
+    runtime, application = scope.runtime, await authenticate_client(scope, body)
     try:
-        return await _grant(world, application, body)
-    except Refused as refused:
+        return await _grant(runtime, application, body)
+    except ApiError as exc:
         # Anybody can call in the name of an application without a secret, and would fill its log.
-        if application.secret_hash is not None and "error" in refused.more:
-            note_refusal(
-                world,
+        if application.secret_hash is not None and "error" in exc.extra:
+            log_failure(
+                runtime,
                 application.id,
                 "rest",
                 "POST /oauth2/token",
-                reason=refused.more["error"],
-                remedy=refused.more["error_description"],
-                status=refused.error.status,
+                reason=exc.extra["error"],
+                remedy=exc.extra["error_description"],
+                status=exc.error.status,
             )
         raise
 
 
-async def _grant(world: World, application: Application, body: TokenForm) -> TokenObject:
+async def _grant(runtime: Runtime, application: Application, body: TokenForm) -> OAuthTokenObject:
     match body.grant_type:
         case "authorization_code":
-            return await _for_code(world, application, body)
+            return await _grant_authorization_code(runtime, application, body)
         case "refresh_token":
-            return await _for_refresh_token(world, application, body)
+            return await _grant_refresh_token(runtime, application, body)
         case "client_credentials":
-            return await _for_owner(world, application, body)
+            return await _grant_client_credentials(runtime, application, body)
         case _:
             text = "grant_type must be authorization_code, refresh_token or client_credentials."
-            raise refusal("unsupported_grant_type", text)
+            raise oauth_error("unsupported_grant_type", text)
 
 
-async def _for_code(world: World, application: Application, body: TokenForm) -> TokenObject:
-    code = await world.directory.authorization_code(digest(body.code))
+async def _grant_authorization_code(
+    runtime: Runtime, application: Application, body: TokenForm
+) -> OAuthTokenObject:
+    code = await runtime.metadata.get_authorization_code(hash_secret(body.code))
     if code is None or code.application_id != application.id:
-        raise refusal("invalid_grant", _BAD_CODE)
+        raise oauth_error("invalid_grant", _BAD_CODE)
     if (code.redirect_named or body.redirect_uri) and body.redirect_uri != code.redirect_uri:
-        raise refusal("invalid_grant", "redirect_uri differs from that of the authorization.")
-    if not _is_verified(code, body.code_verifier):
-        raise refusal("invalid_grant", "code_verifier does not match code_challenge.")
-    if not code.used:  # A second use must reach `_use_code`, which revokes the first one's tokens.
-        await _enter_guild(world, code, None)
-    shown = await _issue(world, application, code.user_id, code.scopes, code=code)
-    await _enter_guild(world, code, shown)
-    return shown
+        raise oauth_error("invalid_grant", "redirect_uri differs from that of the authorization.")
+    if not _verify_pkce(code, body.code_verifier):
+        raise oauth_error("invalid_grant", "code_verifier does not match code_challenge.")
+    if (
+        not code.used
+    ):  # A second use must reach `_consume_code`, which revokes the first one's tokens.
+        await _apply_guild_grants(runtime, code, None)
+    response = await _issue_tokens(runtime, application, code.user_id, code.scopes, code=code)
+    await _apply_guild_grants(runtime, code, response)
+    return response
 
 
-def _is_verified(code: AuthorizationCode, verifier: str) -> bool:
+def _verify_pkce(code: AuthorizationCode, verifier: str) -> bool:
     """Check PKCE. A verifier without a challenge means that somebody removed the challenge."""
     if code.challenge is None:
         return not verifier
-    answer = base64.urlsafe_b64encode(digest(verifier)).rstrip(b"=")
-    return hmac.compare_digest(answer, code.challenge.encode())
+    challenge = base64.urlsafe_b64encode(hash_secret(verifier)).rstrip(b"=")
+    return hmac.compare_digest(challenge, code.challenge.encode())
 
 
-async def _enter_guild(world: World, code: AuthorizationCode, shown: TokenObject | None) -> None:
-    """Add a code's bot and webhook to their guild and to `shown`. With None, only check."""
+async def _apply_guild_grants(
+    runtime: Runtime, code: AuthorizationCode, response: OAuthTokenObject | None
+) -> None:
+    """Add a code's bot and webhook to their guild and to `response`. With None, only check."""
     if code.guild_id is None and code.channel_id is None:
         return
-    who = await as_person(world, code.user_id)
+    caller = await user_principal(runtime, code.user_id)
     try:
         if code.installs and code.guild_id is not None:
             id, permissions = code.application_id, code.permissions
-            wish = Install(
-                application_id=id, scopes=[BOT], permissions=permissions, only_check=shown is None
+            request = InstallRequest(
+                application_id=id,
+                scopes=[BOT_SCOPE],
+                permissions=permissions,
+                only_check=response is None,
             )
-            await install(world, who, code.guild_id, wish)
-        if code.channel_id is not None and shown is None:
-            await grant_webhook(world, who, code.channel_id, None)
-        elif code.channel_id is not None and shown is not None:
-            shown.webhook = await grant_webhook(world, who, code.channel_id, code.application_id)
-    except Refused as refused:
-        if refused.error.status >= 500:
+            await install_in_guild(runtime, caller, code.guild_id, request)
+        if code.channel_id is not None and response is None:
+            await grant_webhook(runtime, caller, code.channel_id, None)
+        elif code.channel_id is not None and response is not None:
+            response.webhook = await grant_webhook(
+                runtime, caller, code.channel_id, code.application_id
+            )
+    except ApiError as exc:
+        if exc.error.status >= 500:
             raise
-        text = f"The person can no longer grant this in the community: {refused.error.text}"
-        raise refusal("invalid_grant", text) from None
-    if shown is not None and code.guild_id is not None and BOT in code.scopes:
-        snapshot = (await world.home(code.guild_id)).snapshot
-        application = await world.applications.find(code.application_id)
+        text = f"The person can no longer grant this in the community: {exc.error.text}"
+        raise oauth_error("invalid_grant", text) from None
+    if response is not None and code.guild_id is not None and BOT_SCOPE in code.scopes:
+        snapshot = (await runtime.load_aggregate(code.guild_id)).snapshot
+        application = await runtime.applications.find(code.application_id)
         if snapshot and application and application.bot_id in snapshot.members:
-            shown.guild = guild_object(snapshot)
+            response.guild = guild_object(snapshot)
 
 
-async def _for_refresh_token(
-    world: World, application: Application, body: TokenForm
-) -> TokenObject:
-    old = await world.directory.refreshable_token(digest(body.refresh_token))
+async def _grant_refresh_token(
+    runtime: Runtime, application: Application, body: TokenForm
+) -> OAuthTokenObject:
+    old = await runtime.metadata.get_token_by_refresh_hash(hash_secret(body.refresh_token))
     if old is None or old.application_id != application.id:
-        raise refusal("invalid_grant", _BAD_REFRESH)
-    if not {*scopes_in(body.scope)} <= {*old.scopes}:
-        raise refusal("invalid_scope", "A refresh cannot add scopes.")
-    return await _issue(world, application, old.user_id, old.scopes, old=old)
+        raise oauth_error("invalid_grant", _BAD_REFRESH)
+    if not {*parse_scopes(body.scope)} <= {*old.scopes}:
+        raise oauth_error("invalid_scope", "A refresh cannot add scopes.")
+    return await _issue_tokens(runtime, application, old.user_id, old.scopes, old=old)
 
 
-async def _for_owner(world: World, application: Application, body: TokenForm) -> TokenObject:
+async def _grant_client_credentials(
+    runtime: Runtime, application: Application, body: TokenForm
+) -> OAuthTokenObject:
     if application.secret_hash is None:
-        raise invalid_client("This grant needs a client secret. Create one for the application.")
-    scopes = scopes_in(body.scope) or ("identify",)
-    if any(scope not in SCOPES or scope in (BOT, WEBHOOK) for scope in scopes):
-        raise refusal("invalid_scope", "A scope is unknown, or needs the grant authorization_code.")
-    return await _issue(world, application, application.owner_id, scopes)
+        raise invalid_client_error(
+            "This grant needs a client secret. Create one for the application."
+        )
+    scopes = parse_scopes(body.scope) or ("identify",)
+    if any(scope not in OAUTH_SCOPES or scope in (BOT_SCOPE, WEBHOOK_SCOPE) for scope in scopes):
+        raise oauth_error(
+            "invalid_scope", "A scope is unknown, or needs the grant authorization_code."
+        )
+    return await _issue_tokens(runtime, application, application.owner_id, scopes)
 
 
-async def _issue(
-    world: World,
+async def _issue_tokens(
+    runtime: Runtime,
     application: Application,
     user_id: int,
     scopes: tuple[str, ...],
     *,
     code: AuthorizationCode | None = None,
     old: AccessToken | None = None,
-) -> TokenObject:
+) -> OAuthTokenObject:
     """Store and return new tokens, which use up `code` or replace `old`."""
-    if not await is_active(world, user_id):
-        raise refusal("invalid_grant", "The person's account is disabled.")
+    if not await is_active(runtime, user_id):
+        raise oauth_error("invalid_grant", "The person's account is disabled.")
     access = secrets.token_urlsafe(32)
-    shown = TokenObject(access_token=access, expires_in=TOKEN_S, scope=" ".join(scopes))
+    response = OAuthTokenObject(
+        access_token=access, expires_in=ACCESS_TOKEN_TTL_S, scope=" ".join(scopes)
+    )
     token = AccessToken(
-        hash=digest(access),
+        hash=hash_secret(access),
         user_id=user_id,
         application_id=application.id,
         scopes=scopes,
-        expires_at_ms=world.wall_ms() + TOKEN_S * 1000,
+        expires_at_ms=runtime.wall_ms() + ACCESS_TOKEN_TTL_S * 1000,
         code_hash=code.hash if code else old.code_hash if old else None,
     )
     if code or old:
-        shown.refresh_token = secrets.token_urlsafe(32)
-        token = replace(token, refresh_hash=digest(shown.refresh_token))
+        response.refresh_token = secrets.token_urlsafe(32)
+        token = replace(token, refresh_hash=hash_secret(response.refresh_token))
         if "openid" in scopes:
-            shown.id_token = await id_token(world, token, access, code.nonce if code else None)
-    wish = Issue(token, code.hash if code else None, old.refresh_hash if old else None)
-    await call(world, OPERATIONS["store_oauth2_token"], SYSTEM, {"user_id": user_id}, wish)
-    return shown
+            response.id_token = await create_id_token(
+                runtime, token, access, code.nonce if code else None
+            )
+    request = TokenGrant(token, code.hash if code else None, old.refresh_hash if old else None)
+    await dispatch(runtime, OPERATIONS["store_oauth2_token"], SYSTEM, {"user_id": user_id}, request)
+    return response
 
 
 @operation(name="store_oauth2_token", commits=True)
-async def store_oauth2_token(here: OfUser, body: Issue) -> None:
+async def store_oauth2_token(scope: SystemUserScope, body: TokenGrant) -> None:
     """Store a token under the person's lock, so that each code and refresh token works once."""
-    world, token = here.world, body.token
-    known = await world.directory.access_tokens(token.user_id, token.application_id)
-    now = world.wall_ms()
-    gone = [each for each in known if each.refresh_hash is None and each.expires_at_ms <= now]
-    save: list[Noun] = [token]
+    runtime, token = scope.runtime, body.token
+    existing = await runtime.metadata.list_access_tokens(token.user_id, token.application_id)
+    now = runtime.wall_ms()
+    obsolete = [
+        each for each in existing if each.refresh_hash is None and each.expires_at_ms <= now
+    ]
+    save: list[Entity] = [token]
     if body.for_code is not None:
-        save.append(await _use_code(world, body.for_code, known))
+        save.append(await _consume_code(runtime, body.for_code, existing))
     elif body.for_refresh is not None:
-        replaced = [each for each in known if each.refresh_hash == body.for_refresh]
+        replaced = [each for each in existing if each.refresh_hash == body.for_refresh]
         if not replaced:
-            raise refusal("invalid_grant", _BAD_REFRESH)
-        gone += replaced
+            raise oauth_error("invalid_grant", _BAD_REFRESH)
+        obsolete += replaced
     else:
-        save.append(await widened(world, token.user_id, token.application_id, token.scopes))
+        save.append(
+            await extend_authorization(runtime, token.user_id, token.application_id, token.scopes)
+        )
     # A script that asks for tokens all day must not end the owner's log-ins.
-    kept = sorted((t for t in known if t not in gone), key=lambda t: t.refresh_hash is not None)
+    remaining = sorted(
+        (t for t in existing if t not in obsolete), key=lambda t: t.refresh_hash is not None
+    )
     try:
-        await world.write(save, [*gone, *kept[: max(0, len(kept) + 1 - MOST_TOKENS)]])
-    except Conflict:
-        raise invalid_client("The application was deleted.") from None
+        await runtime.write(
+            save, [*obsolete, *remaining[: max(0, len(remaining) + 1 - MAX_TOKENS)]]
+        )
+    except ConflictError:
+        raise invalid_client_error("The application was deleted.") from None
 
 
-async def _use_code(world: World, hash: bytes, tokens: Sequence[AccessToken]) -> AuthorizationCode:
+async def _consume_code(
+    runtime: Runtime, hash: bytes, tokens: Sequence[AccessToken]
+) -> AuthorizationCode:
     """Return a code as used. A second use ends the tokens of the first: one user is a thief."""
-    code = await world.directory.authorization_code(hash)
+    code = await runtime.metadata.get_authorization_code(hash)
     if code is not None and code.used:
-        await world.write([], [each for each in tokens if each.code_hash == hash])
-    if code is None or code.used or code.expires_at_ms <= world.wall_ms():
-        raise refusal("invalid_grant", _BAD_CODE)
+        await runtime.write([], [token for token in tokens if token.code_hash == hash])
+    if code is None or code.used or code.expires_at_ms <= runtime.wall_ms():
+        raise oauth_error("invalid_grant", _BAD_CODE)
     return replace(code, used=True)
 
 
 @operation("POST", "/oauth2/token/revoke", rate=RATE, quiet=True)
-async def revoke_oauth2_token(here: Open, body: RevokeForm) -> dict[str, str]:
+async def revoke_oauth2_token(scope: PublicScope, body: RevokeForm) -> dict[str, str]:
     """End the authorization that a token belongs to, with all its tokens. Unknown ones are fine."""
-    world, application = here.world, await client_of(here, body)
+    runtime, application = scope.runtime, await authenticate_client(scope, body)
     if not body.token:
-        raise refusal("invalid_request", "token is missing.")
-    directory, hash = world.directory, digest(body.token)
-    token = await directory.access_token(hash) or await directory.refreshable_token(hash)
+        raise oauth_error("invalid_request", "token is missing.")
+    metadata, hash = runtime.metadata, hash_secret(body.token)
+    token = await metadata.get_access_token(hash) or await metadata.get_token_by_refresh_hash(hash)
     if token is not None and token.application_id == application.id:
         params = {"user_id": token.user_id, "application_id": application.id}
-        await call(world, OPERATIONS["end_authorization"], SYSTEM, params)
+        await dispatch(runtime, OPERATIONS["end_authorization"], SYSTEM, params)
     return {}

@@ -1,1 +1,1 @@
-"""Operations for the person who runs the server."""
+"""Operations for the server's operators, and account deletion and export."""

@@ -6,47 +6,47 @@ from contextlib import suppress
 from msgspec import Struct
 from msgspec.structs import replace
 
-from hearth.core.errors import Refused
-from hearth.core.events.operators import ServerAlertsUpdate
-from hearth.core.letters import one_line
-from hearth.core.models.operators import Alert, AlertObject, Problem, alert_object
+from hearth.core.errors import ApiError
+from hearth.core.notifications.email.templates import truncate_line
 from hearth.core.operations import OPERATIONS, SYSTEM, operation
-from hearth.core.ports.failures import StorageFull
-from hearth.world.gate import call
-from hearth.world.scopes import AsOperator, AsServer, OfUser
-from hearth.world.world import World
+from hearth.core.operator.events import ServerAlertsUpdate
+from hearth.core.operator.models import Alert, AlertObject, AlertText, alert_object
+from hearth.core.ports.errors import StorageFullError
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import OperatorScope, SystemScope, SystemUserScope
 
 logger = logging.getLogger(__name__)
 
-MOST_CHARACTERS = 1000
+MAX_ALERT_LENGTH = 1000
 """Maximum length of an alert's text, and of its remedy."""
 
 
-class AlertNamed(Struct):
+class AlertSelector(Struct):
     """The key of an alert."""
 
     key: str
 
 
-class AlertPut(AlertNamed):
+class AlertForm(AlertSelector):
     """The new state of an alert. No problem clears it."""
 
-    problem: Problem | None
+    problem: AlertText | None
 
 
-class AlertDeleted(Struct):
+class AlertDeleteResult(Struct):
     """Whether there was such an alert."""
 
     found: bool
 
 
-class AlertsShown(Struct):
+class AlertList(Struct):
     """The alerts that are not cleared, the newest first."""
 
     alerts: list[AlertObject]
 
 
-async def raise_alert(world: World, key: str, text: str, remedy: str) -> None:
+async def raise_alert(runtime: Runtime, key: str, text: str, remedy: str) -> None:
     """Tell the operators of a problem, until `clear_alert` is called with the same key.
 
     `key` names the problem, such as "certificate". `text` says what happened and `remedy` what to
@@ -56,21 +56,23 @@ async def raise_alert(world: World, key: str, text: str, remedy: str) -> None:
     Every process may call this, and a full disk raises no error. If another process is the owner
     and does not answer, only the log has the alert until the next call.
     """
-    problem = Problem(one_line(text, MOST_CHARACTERS), one_line(remedy, MOST_CHARACTERS))
-    log_alert(world, key, problem)
-    await _send(world, AlertPut(key, problem))
+    problem = AlertText(
+        truncate_line(text, MAX_ALERT_LENGTH), truncate_line(remedy, MAX_ALERT_LENGTH)
+    )
+    log_alert(runtime, key, problem)
+    await _send(runtime, AlertForm(key, problem))
 
 
-async def clear_alert(world: World, key: str) -> None:
+async def clear_alert(runtime: Runtime, key: str) -> None:
     """End the alert with this key, if there is one."""
-    if key in world.alerts.logged:
-        log_alert(world, key, None)
-    await _send(world, AlertPut(key, None))
+    if key in runtime.alerts.logged:
+        log_alert(runtime, key, None)
+    await _send(runtime, AlertForm(key, None))
 
 
-def log_alert(world: World, key: str, problem: Problem | None) -> None:
+def log_alert(runtime: Runtime, key: str, problem: AlertText | None) -> None:
     """Write an alert or its end to the log, unless this process has done so."""
-    logged = world.alerts.logged
+    logged = runtime.alerts.logged
     if key in logged and logged[key] == problem:
         return
     logged[key] = problem
@@ -80,91 +82,93 @@ def log_alert(world: World, key: str, problem: Problem | None) -> None:
         logger.warning("alert key=%s: %s %s", key, problem.text, problem.remedy)
 
 
-async def _send(world: World, wish: AlertPut) -> None:
-    with suppress(Refused):
-        await call(world, OPERATIONS["put_alert"], SYSTEM, {}, wish)
+async def _send(runtime: Runtime, form: AlertForm) -> None:
+    with suppress(ApiError):
+        await dispatch(runtime, OPERATIONS["put_alert"], SYSTEM, {}, form)
 
 
 @operation(name="put_alert")
-async def put_alert(here: AsServer, body: AlertPut) -> None:
+async def put_alert(scope: SystemScope, body: AlertForm) -> None:
     """Raise, change or clear an alert."""
-    here.world.alerts.waiting[body.key] = body.problem
-    await settle_alerts(here.world)
+    scope.runtime.alerts.pending[body.key] = body.problem
+    await flush_alerts(scope.runtime)
 
 
 @operation(name="show_alerts")
-async def show_alerts(here: OfUser) -> None:
+async def show_alerts(scope: SystemUserScope) -> None:
     """Send the alerts to the sessions of an operator who has just connected."""
-    world, user_id = here.world, int(here.params["user_id"])
-    await settle_alerts(world)
-    async with world.alerts.lock:
-        if world.alerts.active() and user_id in await _operator_ids(world):
-            tell_alerts(world, user_id, world.alerts.active())
+    runtime, user_id = scope.runtime, int(scope.params["user_id"])
+    await flush_alerts(runtime)
+    async with runtime.alerts.lock:
+        if runtime.alerts.active() and user_id in await _get_operator_ids(runtime):
+            publish_alerts(runtime, user_id, runtime.alerts.active())
 
 
 @operation(name="list_alerts")
-async def list_alerts(here: AsOperator) -> AlertsShown:
+async def list_alerts(scope: OperatorScope) -> AlertList:
     """List the alerts, the newest first."""
-    await settle_alerts(here.world)
-    return AlertsShown([alert_object(each) for each in here.world.alerts.active()])
+    await flush_alerts(scope.runtime)
+    return AlertList([alert_object(alert) for alert in scope.runtime.alerts.active()])
 
 
 @operation(name="delete_alert")
-async def delete_alert(here: AsOperator, body: AlertNamed) -> AlertDeleted:
+async def delete_alert(scope: OperatorScope, body: AlertSelector) -> AlertDeleteResult:
     """Clear an alert. If its problem lasts, the alert returns."""
-    await settle_alerts(here.world)
-    found = any(each.key == body.key for each in here.world.alerts.active())
-    await clear_alert(here.world, body.key)
-    return AlertDeleted(found)
+    await flush_alerts(scope.runtime)
+    found = any(alert.key == body.key for alert in scope.runtime.alerts.active())
+    await clear_alert(scope.runtime, body.key)
+    return AlertDeleteResult(found)
 
 
-async def settle_alerts(world: World) -> None:
+async def flush_alerts(runtime: Runtime) -> None:
     """Apply the changes that wait, show them, and store them. A later call repeats what fails."""
-    alerts = world.alerts
+    alerts = runtime.alerts
     async with alerts.lock:
-        with suppress(Refused, StorageFull):
+        with suppress(ApiError, StorageFullError):
             if not alerts.loaded:
-                alerts.known = {each.key: each for each in await world.directory.alerts()}
+                alerts.by_key = {alert.key: alert for alert in await runtime.metadata.alerts()}
                 alerts.loaded = True
-            if _apply(world):
+            if _apply_pending(runtime):
                 alerts.changed.set()
-                await tell_operators(world)
-            if saved := [alerts.known[key] for key in alerts.unsaved]:
-                await world.write(saved)
-                alerts.unsaved -= {each.key for each in saved if alerts.known[each.key] is each}
+                await notify_operators(runtime)
+            if saved := [alerts.by_key[key] for key in alerts.unsaved]:
+                await runtime.write(saved)
+                alerts.unsaved -= {
+                    alert.key for alert in saved if alerts.by_key[alert.key] is alert
+                }
 
 
-def _apply(world: World) -> bool:
+def _apply_pending(runtime: Runtime) -> bool:
     """Apply the changes that wait; return whether an alert differs now."""
-    alerts, differs = world.alerts, False
-    while alerts.waiting:
-        key, problem = alerts.waiting.popitem()
-        old = alerts.known.get(key) or Alert(key=key, text="", remedy="")
+    alerts, changed = runtime.alerts, False
+    while alerts.pending:
+        key, problem = alerts.pending.popitem()
+        old = alerts.by_key.get(key) or Alert(key=key, text="", remedy="")
         new = replace(old, raised_at_ms=None)
         if problem is not None:
-            since_ms = old.raised_at_ms or world.wall_ms()
+            since_ms = old.raised_at_ms or runtime.wall_ms()
             new = replace(old, text=problem.text, remedy=problem.remedy, raised_at_ms=since_ms)
         if new != old:
-            alerts.note(new)
-            differs = True
+            alerts.put(new)
+            changed = True
             if problem is None:  # The alert may be older than this process.
-                log_alert(world, key, None)
-    return differs
+                log_alert(runtime, key, None)
+    return changed
 
 
-async def tell_operators(world: World) -> None:
+async def notify_operators(runtime: Runtime) -> None:
     """Send the alerts to the sessions of all operators."""
-    for user_id in await _operator_ids(world):
-        tell_alerts(world, user_id, world.alerts.active())
+    for user_id in await _get_operator_ids(runtime):
+        publish_alerts(runtime, user_id, runtime.alerts.active())
 
 
-def tell_alerts(world: World, user_id: int, alerts: list[Alert]) -> None:
+def publish_alerts(runtime: Runtime, user_id: int, alerts: list[Alert]) -> None:
     """Replace the alerts that the sessions of a user show."""
-    event = ServerAlertsUpdate(user_id, [alert_object(each) for each in alerts])
-    world.publish(world.user_home(user_id), tell=[event])
+    event = ServerAlertsUpdate(user_id, [alert_object(alert) for alert in alerts])
+    runtime.publish(runtime.user_aggregate(user_id), events=[event])
 
 
-async def _operator_ids(world: World) -> list[int]:
-    with suppress(Refused):  # The database is away, so the operators cannot have changed.
-        world.alerts.operator_ids = [each.id for each in await world.directory.operators()]
-    return world.alerts.operator_ids
+async def _get_operator_ids(runtime: Runtime) -> list[int]:
+    with suppress(ApiError):  # The database is away, so the operators cannot have changed.
+        runtime.alerts.operator_ids = [alert.id for alert in await runtime.metadata.operators()]
+    return runtime.alerts.operator_ids

@@ -2,22 +2,22 @@
 
 from msgspec import Struct
 
-from hearth.actions.operator.operator_log import write_down
-from hearth.core.errors import FEATURE_DISABLED, Refused, invalid_form
+from hearth.actions.operator.operator_log import log_operator_action
+from hearth.core.backups.manifest import BackupCounts, BackupError
+from hearth.core.backups.schedule import BackupProblem, BackupReport
+from hearth.core.errors import FEATURE_DISABLED, ApiError, invalid_form
 from hearth.core.operations import operation
-from hearth.core.ports.backup_schedule import Report, Trouble
-from hearth.core.ports.backups import BackupFailed, Counts
-from hearth.world.scopes import AsOperator
+from hearth.runtime.scopes import OperatorScope
 
 
-class BackupCreate(Struct):
+class BackupCreateForm(Struct):
     """The new directory on the server's machine, and an earlier backup to share files with."""
 
     directory: str
     previous: str | None = None
 
 
-class BackupMade(Struct):
+class CreatedBackup(Struct):
     """A finished backup: what it holds, and which damage it found (see `Manifest`).
 
     Writing stood still for `barrier_ms` milliseconds.
@@ -25,7 +25,7 @@ class BackupMade(Struct):
 
     directory: str
     barrier_ms: float
-    counts: Counts
+    counts: BackupCounts
     lost: tuple[str, ...]
     replaced: tuple[str, ...]
     damaged_messages: tuple[str, ...]
@@ -33,7 +33,7 @@ class BackupMade(Struct):
     bucket: str = ""
 
 
-class BackupSend(Struct):
+class BackupSendForm(Struct):
     """Whether to restore the new backup for a test, and whether to take the place over."""
 
     test: bool = False
@@ -41,34 +41,36 @@ class BackupSend(Struct):
 
 
 @operation(name="send_backup")
-async def send_backup(here: AsOperator, body: BackupSend) -> Report:
+async def send_backup(scope: OperatorScope, body: BackupSendForm) -> BackupReport:
     """Make the scheduled backup now, after recording it in the operator log."""
-    schedule = here.world.backup_schedule
+    schedule = scope.runtime.backups.schedule
     if schedule is None:
         text = "The server has no place for backups."
         remedy = (
             "Set place and public_keys in section [backups] of a settings file. Name this file with"
             " --config, here and in `hearth serve`, and restart the server."
         )
-        return Report(backup_trouble=Trouble(text, remedy))
-    await write_down(here, "send_backup")
+        return BackupReport(backup_trouble=BackupProblem(text, remedy))
+    await log_operator_action(scope, "send_backup")
     return await schedule.run(test=body.test, take_over=body.take_over)
 
 
 @operation(name="create_backup")
-async def create_backup(here: AsOperator, body: BackupCreate) -> BackupMade:
+async def create_backup(scope: OperatorScope, body: BackupCreateForm) -> CreatedBackup:
     """Back up all data while the server runs, after recording it in the operator log."""
-    world = here.world
-    if world.backups is None:
-        raise Refused(FEATURE_DISABLED)
-    await write_down(here, "create_backup")
-    await world.read_marks.flush()
-    async with world.collecting:
+    runtime = scope.runtime
+    if runtime.backups.creator is None:
+        raise ApiError(FEATURE_DISABLED)
+    await log_operator_action(scope, "create_backup")
+    await runtime.read_states.flush()
+    async with runtime.files.gc_lock:
         try:
-            manifest, barrier_ms = await world.backups.make(body.directory, body.previous)
-        except BackupFailed as error:
+            manifest, barrier_ms = await runtime.backups.creator.create(
+                body.directory, body.previous
+            )
+        except BackupError as error:
             raise invalid_form((("directory",), "BACKUP_FAILED", str(error))) from error
-    return BackupMade(
+    return CreatedBackup(
         body.directory,
         round(barrier_ms, 3),
         manifest.counts,

@@ -14,44 +14,44 @@ from typing import Any
 import msgspec
 from msgspec import to_builtins
 
-from hearth.actions.messages.private import listed
-from hearth.actions.messages.reading import readable
-from hearth.actions.messages.scheduled import shown
-from hearth.actions.moderation.appeals import cases_of, my_appeal_object
-from hearth.actions.moderation.people import kept_for_moderators
-from hearth.actions.oauth.authorizations import authorizations_of
-from hearth.actions.people.users import my_user
-from hearth.actions.people.ways_in import ways_in
-from hearth.core.file_names import download_name
+from hearth.actions.messages.dms import render_dms
+from hearth.actions.messages.render import try_decode_message
+from hearth.actions.messages.scheduled import render_scheduled_message
+from hearth.actions.moderation.appeals import get_user_cases, my_appeal_object
+from hearth.actions.moderation.member_records import export_moderation_data
+from hearth.actions.oauth.authorizations import list_user_authorizations
+from hearth.actions.users.auth.login_methods import load_login_methods
+from hearth.actions.users.users import render_own_user
+from hearth.core.bots.commands.models import command_object
+from hearth.core.bots.models import application_object
+from hearth.core.community.join_requests import join_request_object
+from hearth.core.community.scheduled_events.objects import attendance_object
 from hearth.core.ids import created_ms
-from hearth.core.models.applications import application_object
-from hearth.core.models.attachments import Attachment
-from hearth.core.models.authors import Claim
-from hearth.core.models.commands import command_object
-from hearth.core.models.devices import device_object
-from hearth.core.models.event_objects import attendance_object
-from hearth.core.models.gifs import GIF_LIBRARY
-from hearth.core.models.join_requests import join_request_object
-from hearth.core.models.messages import MessageType, message_object
-from hearth.core.models.notifying import PREFERENCES, decision_object
-from hearth.core.models.private import PrivateChannel, PrivateChannelObject
-from hearth.core.models.saved import saved_object
-from hearth.core.models.scheduled import NONCES
-from hearth.core.models.settings import LEGACY
-from hearth.core.models.social import note_object, relationship_object
-from hearth.core.models.threads import thread_member_object
-from hearth.core.models.users import Application, User, user_object
-from hearth.core.models.webhooks import webhook_object
-from hearth.core.permissions import P, resolve
-from hearth.core.ports.blobs import NoBlob
-from hearth.core.wire import encode, timestamp
-from hearth.edge.archive import Archive
-from hearth.world.world import World
+from hearth.core.imports.claims.models import AuthorClaim
+from hearth.core.messages.dms.models import DmChannel, DmChannelObject
+from hearth.core.messages.files.attachments import Attachment
+from hearth.core.messages.files.blobs import BlobNotFoundError
+from hearth.core.messages.files.filenames import download_name
+from hearth.core.messages.gifs.models import GIF_LIBRARY
+from hearth.core.messages.models import MessageType, message_object
+from hearth.core.messages.saved.models import saved_message_object
+from hearth.core.messages.scheduled.models import NONCES_SETTING
+from hearth.core.notifications.models import PREFERENCES_SETTING_KIND, decision_object
+from hearth.core.notifications.push.models import device_object
+from hearth.core.permissions import P, resolve_permissions
+from hearth.core.serialization import encode, timestamp
+from hearth.core.threads.models import thread_member_object
+from hearth.core.users.models import Application, User, user_object
+from hearth.core.users.relationships import note_object, relationship_object
+from hearth.core.users.settings import JSON_SETTINGS
+from hearth.core.webhooks.models import webhook_object
+from hearth.runtime.runtime import Runtime
+from hearth.util.zip_writer import ZipWriter
 
-PAGE = 250
+PAGE_SIZE = 250
 """Messages that are read at a time."""
 
-MESSAGES = "messages.jsonl"
+MESSAGES_FILE = "messages.jsonl"
 
 README = """\
 Your data, as this server keeps it.
@@ -84,44 +84,46 @@ Passwords, tokens and secrets are kept only as hashes or sealed, and are not her
 """
 
 
-async def write_export(world: World, user_id: int, path: Path) -> None:
+async def write_export(runtime: Runtime, user_id: int, path: Path) -> None:
     """Write the zip file. Raises OSError, and leaves nothing then."""
-    await world.load_users([user_id])
-    async with Archive(path, reserve_bytes=world.settings.reserve_bytes) as archive:
+    await runtime.load_users([user_id])
+    async with ZipWriter(path, reserve_bytes=runtime.settings.reserve_bytes) as archive:
         await archive.write("README.txt", README.encode())
-        for name, value in (await _kept(world, user_id)).items():
-            await archive.write(f"{name}.json", _text(value))
-        await _pictures(world, archive, user_id)
-        wrote = await _messages(world, archive, world.user(user_id))
-        await archive.write("channels.json", _text(await _channels(world, user_id, [*wrote])))
-        await _files(world, archive, user_id, wrote)
+        for name, value in (await _collect_account_data(runtime, user_id)).items():
+            await archive.write(f"{name}.json", _format_json(value))
+        await _write_images(runtime, archive, user_id)
+        by_channel = await _write_messages(runtime, archive, runtime.user(user_id))
+        await archive.write(
+            "channels.json", _format_json(await _collect_channels(runtime, user_id, [*by_channel]))
+        )
+        await _write_attachments(runtime, archive, user_id, by_channel)
 
 
-def _text(value: Any) -> bytes:
+def _format_json(value: Any) -> bytes:
     return msgspec.json.format(encode(value), indent=2) + b"\n"
 
 
-async def _kept(world: World, user_id: int) -> dict[str, Any]:
+async def _collect_account_data(runtime: Runtime, user_id: int) -> dict[str, Any]:
     """Return what is kept of a person besides messages, by the name of its file."""
-    directory = world.directory
-    own = await directory.personal(user_id)
-    await world.load_users(each.other_id for each in own.relationships)
-    uses = await directory.token_uses(user_id)
-    sent = await directory.device_uses(user_id)
+    metadata = runtime.metadata
+    own = await metadata.user_state(user_id)
+    await runtime.load_users(relationship.other_id for relationship in own.relationships)
+    uses = await metadata.token_uses(user_id)
+    sent = await metadata.get_device_uses(user_id)
     settings = {
-        str(each.kind): msgspec.Raw(each.data)
-        if each.kind in (LEGACY, PREFERENCES, NONCES, GIF_LIBRARY)
-        else each.data
-        for each in own.settings
+        str(setting.kind): msgspec.Raw(setting.data)
+        if setting.kind in (JSON_SETTINGS, PREFERENCES_SETTING_KIND, NONCES_SETTING, GIF_LIBRARY)
+        else setting.data
+        for setting in own.settings
     }
     return {
         "account": {
-            "user": await my_user(world, user_id),
+            "user": await render_own_user(runtime, user_id),
             "created_at": timestamp(created_ms(user_id)),
-            "ways_in": await ways_in(world, user_id),
+            "ways_in": await load_login_methods(runtime, user_id),
             "operator_log": [
                 {"timestamp": timestamp(each.at_ms), "action": each.action}
-                for each in await directory.operator_entries_by(user_id)
+                for each in await metadata.operator_entries_by(user_id)
             ],
             "sessions": [
                 {
@@ -130,99 +132,118 @@ async def _kept(world: World, user_id: int) -> dict[str, Any]:
                     "created_at": timestamp(each.created_at_ms),
                     "last_used_at": timestamp(uses.get(each.hash, each.created_at_ms)),
                 }
-                for each in await directory.tokens_of(user_id)
+                for each in await metadata.user_tokens(user_id)
             ],
             "devices": [
-                device_object(each, sent.get(each.id)) for each in await directory.devices(user_id)
+                device_object(each, sent.get(each.id))
+                for each in await metadata.list_devices(user_id)
             ],
             "applications": [
-                await _application(world, each) for each in await directory.applications_of(user_id)
+                await _collect_application(runtime, each)
+                for each in await metadata.owned_applications(user_id)
             ],
-            "webhooks": [webhook_object(each) for each in await directory.webhooks_by(user_id)],
+            "webhooks": [
+                webhook_object(each) for each in await metadata.list_webhooks_by_user(user_id)
+            ],
         },
         "relationships": [
-            relationship_object(each, world.user(each.other_id)) for each in own.relationships
+            relationship_object(relationship, runtime.user(relationship.other_id))
+            for relationship in own.relationships
         ],
-        "authorizations": await authorizations_of(world, user_id),
-        "notes": [note_object(each) for each in own.notes],
-        "moderation": await kept_for_moderators(world, user_id),
+        "authorizations": await list_user_authorizations(runtime, user_id),
+        "notes": [note_object(note) for note in own.notes],
+        "moderation": await export_moderation_data(runtime, user_id),
         "settings": settings,
         "notifications": own.notification_settings,
-        "decisions": [decision_object(each) for each in await directory.decisions(user_id)],
+        "decisions": [decision_object(each) for each in await metadata.list_decisions(user_id)],
         "read_states": [
-            {"channel_id": str(each.channel_id), "last_message_id": str(each.last_message_id)}
-            for each in own.read_states
+            {"channel_id": str(state.channel_id), "last_message_id": str(state.last_message_id)}
+            for state in own.read_states
         ],
         "saved": [
-            saved_object(each, await world.home_of(each.channel_id) or 0, None).save_data
-            for each in await directory.saved_messages(user_id)
+            saved_message_object(
+                each, await runtime.aggregate_id_of(each.channel_id) or 0, None
+            ).save_data
+            for each in await metadata.saved_messages(user_id)
         ],
-        "scheduled": [shown(world, each) for each in await directory.scheduled_messages(user_id)],
+        "scheduled": [
+            render_scheduled_message(runtime, each)
+            for each in await metadata.scheduled_messages(user_id)
+        ],
         "cases": {
-            **to_builtins(await cases_of(world, user_id)),
-            "appeals": [my_appeal_object(each) for each in await directory.appeals_by(user_id)],
+            **to_builtins(await get_user_cases(runtime, user_id)),
+            "appeals": [
+                my_appeal_object(each) for each in await metadata.list_appeals_by_user(user_id)
+            ],
         },
         "guilds": [
             found
-            for guild_id in await directory.guilds_of(user_id)
-            if (found := await _guild(world, guild_id, user_id)) is not None
+            for guild_id in await metadata.user_guild_ids(user_id)
+            if (found := await _collect_membership(runtime, guild_id, user_id)) is not None
         ],
         "join_requests": [
-            join_request_object(each, world.user(user_id))
-            for each in await directory.join_requests_of(user_id)
+            join_request_object(each, runtime.user(user_id))
+            for each in await metadata.user_join_requests(user_id)
         ],
         "threads": [
-            thread_member_object(each) for each in await directory.thread_memberships(user_id)
+            thread_member_object(each) for each in await metadata.thread_memberships(user_id)
         ],
-        "claims": await _claims(world, user_id),
-        "dms": await _dms(world, user_id),
-        "deleted": await _deleted(world, user_id),
+        "claims": await _collect_claims(runtime, user_id),
+        "dms": await _collect_dms(runtime, user_id),
+        "deleted": await _collect_deleted_messages(runtime, user_id),
     }
 
 
-async def _claims(world: World, user_id: int) -> list[dict[str, Any]]:
+async def _collect_claims(runtime: Runtime, user_id: int) -> list[dict[str, Any]]:
     """Return the imported authors whom a person has claimed or asked for."""
-    directory = world.directory
+    metadata = runtime.metadata
     found: list[dict[str, Any]] = []
-    for row in [*await directory.claims_of(user_id), *await directory.claim_requests_of(user_id)]:
-        await world.load_users([row.author_id])
+    for row in [
+        *await metadata.list_user_claims(user_id),
+        *await metadata.list_user_claim_requests(user_id),
+    ]:
+        await runtime.load_users([row.author_id])
         found += [
             {
                 "guild_id": str(row.guild_id),
-                "author": user_object(world.user(row.author_id)),
+                "author": user_object(runtime.user(row.author_id)),
                 "nick": author.nick,
-                "roles": [str(each) for each in author.roles],
-                "claimed": isinstance(row, Claim),
+                "roles": [str(role) for role in author.roles],
+                "claimed": isinstance(row, AuthorClaim),
                 "proof": row.proof,
-                "note": None if isinstance(row, Claim) else row.note,
+                "note": None if isinstance(row, AuthorClaim) else row.note,
                 "created_at": timestamp(row.at_ms),
             }
-            for author in await directory.authors(row.guild_id, [row.author_id])
+            for author in await metadata.get_authors(row.guild_id, [row.author_id])
         ]
     return found
 
 
-async def _deleted(world: World, user_id: int) -> list[dict[str, str]]:
+async def _collect_deleted_messages(runtime: Runtime, user_id: int) -> list[dict[str, str]]:
     """Return a person's messages that are kept for an undo. Their content stays hidden."""
     found: list[dict[str, str]] = []
     after = 0
-    while page := await world.directory.kept_messages_by(user_id, after, PAGE):
+    while page := await runtime.metadata.list_retained_messages_by_author(
+        user_id, after, PAGE_SIZE
+    ):
         after = page[-1].id
         for each in page:
-            erased_ms = created_ms(each.action_id) + world.settings.keep_deleted_s * 1000
+            erased_ms = created_ms(each.action_id) + runtime.settings.keep_deleted_s * 1000
             ids = {"id": str(each.id), "channel_id": str(each.channel_id)}
             found.append({**ids, "erased_at": timestamp(erased_ms)})
     return found
 
 
-async def _guild(world: World, guild_id: int, user_id: int) -> dict[str, Any] | None:
+async def _collect_membership(
+    runtime: Runtime, guild_id: int, user_id: int
+) -> dict[str, Any] | None:
     """Return a person's membership of a guild."""
-    snapshot = (await world.home(guild_id)).snapshot
+    snapshot = (await runtime.load_aggregate(guild_id)).snapshot
     guild = None if snapshot is None else snapshot.guild
     member = None if snapshot is None else snapshot.members.get(user_id)
     if snapshot is None or guild is None or member is None:
         return None
-    answers = await world.directory.onboarding_answers(guild_id, user_id)
+    answers = await runtime.metadata.onboarding_answers(guild_id, user_id)
     return {
         "id": str(guild_id),
         "name": guild.name,
@@ -230,148 +251,168 @@ async def _guild(world: World, guild_id: int, user_id: int) -> dict[str, Any] | 
         "joined_at": timestamp(member.joined_at_ms),
         "nick": member.nick,
         "bio": member.bio,
-        "onboarding_responses": [str(each) for each in answers.option_ids] if answers else [],
+        "onboarding_responses": [str(option_id) for option_id in answers.option_ids]
+        if answers
+        else [],
         "roles": [role.name for i in member.roles if (role := snapshot.roles.get(i)) is not None],
         "event_answers": [
-            attendance_object(each) for each in await world.directory.answers_of(guild_id, user_id)
+            attendance_object(each)
+            for each in await runtime.metadata.member_attendances(guild_id, user_id)
         ],
     }
 
 
-async def _dms(world: World, user_id: int) -> list[PrivateChannelObject]:
+async def _collect_dms(runtime: Runtime, user_id: int) -> list[DmChannelObject]:
     """Return a person's private channels, also those hidden from their list."""
-    found: list[PrivateChannelObject] = []
-    for channel_id in await world.directory.private_channel_ids(user_id):
-        snapshot = (await world.home(channel_id)).snapshot
+    found: list[DmChannelObject] = []
+    for channel_id in await runtime.metadata.dm_channel_ids(user_id):
+        snapshot = (await runtime.load_aggregate(channel_id)).snapshot
         if snapshot is not None:
             channel = snapshot.channels[channel_id]
-            each = PrivateChannel(channel, tuple(snapshot.recipients.values()))
-            found += listed(world, user_id, [each])
+            each = DmChannel(channel, tuple(snapshot.recipients.values()))
+            found += render_dms(runtime, user_id, [each])
     return found
 
 
-async def _pictures(world: World, archive: Archive, user_id: int) -> None:
+async def _write_images(runtime: Runtime, archive: ZipWriter, user_id: int) -> None:
     """Write a person's avatars and banners, and the icons of their groups."""
     paths = {"avatar": f"avatars/{user_id}", "banner": f"banners/{user_id}"}
-    for guild_id in await world.directory.guilds_of(user_id):
+    for guild_id in await runtime.metadata.user_guild_ids(user_id):
         for name in ("avatar", "banner"):
             paths[f"{guild_id}-{name}"] = f"guilds/{guild_id}/users/{user_id}/{name}s"
-    for channel_id in await world.directory.private_channel_ids(user_id):
+    for channel_id in await runtime.metadata.dm_channel_ids(user_id):
         paths[f"{channel_id}-icon"] = f"channel-icons/{channel_id}"
     for name, path in paths.items():
-        asset = await world.directory.asset(path)
+        asset = await runtime.metadata.asset(path)
         if asset is not None:
-            with suppress(NoBlob):  # Replaced meanwhile.
-                async for piece in world.blobs.read(asset.blob):
-                    await archive.write(f"pictures/{name}.{asset.type}", piece)
+            with suppress(BlobNotFoundError):  # Replaced meanwhile.
+                async for chunk in runtime.blobs.read(asset.blob):
+                    await archive.write(f"pictures/{name}.{asset.type}", chunk)
 
 
-async def _messages(world: World, archive: Archive, user: User) -> dict[int, "array[int]"]:
+async def _write_messages(
+    runtime: Runtime, archive: ZipWriter, user: User
+) -> dict[int, "array[int]"]:
     """Write a person's messages, channel by channel, the oldest first.
 
     Return the channels that have some, each with the IDs of those with files.
     """
-    await archive.write(MESSAGES, b"")
-    wrote: dict[int, array[int]] = {}
-    for channel_id in await world.log.channels():
-        if await world.home_of(channel_id) is None or await world.directory.is_deleted(channel_id):
+    await archive.write(MESSAGES_FILE, b"")
+    by_channel: dict[int, array[int]] = {}
+    for channel_id in await runtime.log.channels():
+        if await runtime.aggregate_id_of(
+            channel_id
+        ) is None or await runtime.metadata.is_channel_deleted(channel_id):
             continue  # A deleted channel, whose messages are hidden or being erased.
         after: int | None = 0
         while after is not None:
-            page = await world.log.page(channel_id, PAGE, after=after)
-            lines, with_files, after = await archive.run(partial(_own, world, page, user))
+            page = await runtime.log.page(channel_id, PAGE_SIZE, after=after)
+            lines, with_files, after = await archive.run(
+                partial(_filter_own_messages, runtime, page, user)
+            )
             if lines:
-                wrote.setdefault(channel_id, array("Q")).extend(with_files)
-                await archive.write(MESSAGES, lines)
-    return wrote
+                by_channel.setdefault(channel_id, array("Q")).extend(with_files)
+                await archive.write(MESSAGES_FILE, lines)
+    return by_channel
 
 
-def _own(world: World, page: Sequence[bytes], user: User) -> tuple[bytes, list[int], int | None]:
+def _filter_own_messages(
+    runtime: Runtime, page: Sequence[bytes], user: User
+) -> tuple[bytes, list[int], int | None]:
     """Pick a person's messages out of a page.
 
     Return their lines, the IDs of those with files, and the ID behind which the next page begins.
     """
-    messages = [each for each in map(readable, reversed(page)) if each is not None]
+    messages = [each for each in map(try_decode_message, reversed(page)) if each is not None]
     # An alert of automod carries the caught person's name, but belongs to the moderators.
     alert = MessageType.AUTO_MODERATION_ACTION
-    own = [each for each in messages if each.author_id == user.id and each.type != alert]
+    own = [
+        message for message in messages if message.author_id == user.id and message.type != alert
+    ]
     lines = [
-        encode(message_object(m, user, files=world.files(m.channel_id, m.attachments))) + b"\n"
+        encode(message_object(m, user, files=runtime.sign_attachments(m.channel_id, m.attachments)))
+        + b"\n"
         for m in own
     ]
-    after = messages[-1].id if len(page) == PAGE and messages else None
+    after = messages[-1].id if len(page) == PAGE_SIZE and messages else None
     return b"".join(lines), [each.id for each in own if each.attachments], after
 
 
-async def _files(
-    world: World, archive: Archive, user_id: int, wrote: Mapping[int, Iterable[int]]
+async def _write_attachments(
+    runtime: Runtime, archive: ZipWriter, user_id: int, by_channel: Mapping[int, Iterable[int]]
 ) -> None:
     """Write the files of these and scheduled messages, and name those that are gone."""
     missing: list[str] = []
-    for channel_id, message_ids in wrote.items():
+    for channel_id, message_ids in by_channel.items():
         for message_id in message_ids:
-            message = readable(world.log.get(channel_id, message_id))
+            message = try_decode_message(runtime.log.get(channel_id, message_id))
             if message is None or message.author_id != user_id:
                 continue  # Deleted meanwhile.
-            missing += await _write_files(world, archive, message.attachments)
-    for waiting in await world.directory.scheduled_messages(user_id):
-        missing += await _write_files(world, archive, waiting.files)
+            missing += await _write_files(runtime, archive, message.attachments)
+    for scheduled in await runtime.metadata.scheduled_messages(user_id):
+        missing += await _write_files(runtime, archive, scheduled.files)
     if missing:
         await archive.write("missing_files.txt", "\n".join([*missing, ""]).encode())
 
 
-async def _write_files(world: World, archive: Archive, files: Iterable[Attachment]) -> list[str]:
+async def _write_files(
+    runtime: Runtime, archive: ZipWriter, files: Iterable[Attachment]
+) -> list[str]:
     """Write files, a piece at a time; return the names of those that are gone."""
     missing: list[str] = []
-    for each in files:
-        name = f"files/{each.id}/{download_name(each.filename, each.title)}"
+    for file in files:
+        name = f"files/{file.id}/{download_name(file.filename, file.title)}"
         try:
-            async for piece in world.blobs.read(each.blob):
-                await archive.write(name, piece, packed=False)
-            if not each.size:
+            async for chunk in runtime.blobs.read(file.blob):
+                await archive.write(name, chunk, compress=False)
+            if not file.size:
                 await archive.write(name, b"")
-        except NoBlob:
+        except BlobNotFoundError:
             missing.append(name)
     return missing
 
 
-async def _channels(world: World, user_id: int, ids: Sequence[int]) -> list[dict[str, Any]]:
+async def _collect_channels(
+    runtime: Runtime, user_id: int, ids: Sequence[int]
+) -> list[dict[str, Any]]:
     """Return channels, with name and guild only where the person can see them."""
     found: list[dict[str, Any]] = []
     for channel_id in ids:
-        key = await world.home_of(channel_id)
-        snapshot = None if key is None else (await world.home(key)).snapshot
+        key = await runtime.aggregate_id_of(channel_id)
+        snapshot = None if key is None else (await runtime.load_aggregate(key)).snapshot
         if snapshot is not None:
-            snapshot = await world.threads.including(snapshot, [channel_id])
+            snapshot = await runtime.archived_threads.extend_snapshot(snapshot, [channel_id])
         channel = None if snapshot is None else snapshot.channel(channel_id)
         member = None if snapshot is None else snapshot.members.get(user_id)
         if snapshot is None or channel is None:
             continue
-        sees = member is not None and bool(
-            resolve(snapshot, member, channel, world.wall_ms()) & P.VIEW_CHANNEL
+        can_view = member is not None and bool(
+            resolve_permissions(snapshot, member, channel, runtime.wall_ms()) & P.VIEW_CHANNEL
         )
         guild_id = None if snapshot.guild is None else str(snapshot.guild.id)
         found.append(
             {
                 "id": str(channel_id),
-                "guild_id": guild_id if sees else None,
-                "name": channel.name or None if sees else None,
+                "guild_id": guild_id if can_view else None,
+                "name": channel.name or None if can_view else None,
             }
         )
     return found
 
 
-async def _application(world: World, application: Application) -> dict[str, object]:
+async def _collect_application(runtime: Runtime, application: Application) -> dict[str, object]:
     """Return the settings of an application, its commands, emojis and request log. No secrets."""
-    await world.load_users([application.bot_id, application.owner_id])
-    bot, owner = world.user(application.bot_id), world.user(application.owner_id)
-    emojis = await world.directory.application_emojis(application.id)
-    log = await world.directory.request_log(application.id)
-    places = [None, *await world.directory.guilds_with_commands_of(application)]
-    commands = [one for at in places for one in await world.directory.commands(application.id, at)]
+    await runtime.load_users([application.bot_id, application.owner_id])
+    bot, owner = runtime.user(application.bot_id), runtime.user(application.owner_id)
+    emojis = await runtime.metadata.list_application_emojis(application.id)
+    log = await runtime.metadata.get_request_log(application.id)
+    guild_ids = [None, *await runtime.metadata.list_installed_guild_ids(application)]
+    commands = [
+        one for at in guild_ids for one in await runtime.metadata.list_commands(application.id, at)
+    ]
     return {
         **to_builtins(application_object(application, bot, owner)),
         "emojis": [{"id": str(each.id), "name": each.name} for each in emojis],
-        "commands": [command_object(each) for each in commands],
+        "commands": [command_object(command) for command in commands],
         "request_log": () if log is None else log.refusals,
     }

@@ -5,56 +5,64 @@ from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 
-from hearth.core.errors import FEATURE_DISABLED, Refused
-from hearth.core.ports.failures import StorageAway
-from hearth.edge.archive import UNFINISHED
-from hearth.world.world import World
+from hearth.core.errors import FEATURE_DISABLED, ApiError
+from hearth.core.ports.errors import StorageUnavailableError
+from hearth.runtime.runtime import Runtime
+from hearth.util.zip_writer import TEMP_SUFFIX
 
-FOLDER = "exports"
+EXPORTS_DIR = "exports"
 
 
-def folder_of(world: World) -> Path:
+def get_exports_dir(runtime: Runtime) -> Path:
     """Return the folder of all exports. Refuse with 40006 if the server has no disk."""
-    if world.settings.data is None:
-        raise Refused(FEATURE_DISABLED)
-    return world.settings.data / FOLDER
+    if runtime.settings.data is None:
+        raise ApiError(FEATURE_DISABLED)
+    return runtime.settings.data / EXPORTS_DIR
 
 
-def path_of(world: World, id: int) -> Path:
+def get_export_path(runtime: Runtime, id: int) -> Path:
     """Return the place of an export on this disk."""
-    return folder_of(world) / f"{id}.zip"
+    return get_exports_dir(runtime) / f"{id}.zip"
 
 
-async def store(world: World, id: int) -> bool:
-    """Bring a finished export to its place; return False if it is lost. Raises `StorageAway`."""
-    path = path_of(world, id)
+async def store_export(runtime: Runtime, id: int) -> bool:
+    """Bring a finished export to its place; return False if it is lost.
+
+    Raises `StorageUnavailableError`.
+    """
+    path = get_export_path(runtime, id)
     if not await asyncio.to_thread(path.exists):
-        return world.exports is not None and await world.exports.size(id) is not None
-    if world.exports is not None:
-        await world.exports.put(id, str(path))
+        return (
+            runtime.exports.bucket is not None and await runtime.exports.bucket.size(id) is not None
+        )
+    if runtime.exports.bucket is not None:
+        await runtime.exports.bucket.put(id, str(path))
         await asyncio.to_thread(path.unlink, missing_ok=True)
     return True
 
 
-async def remove(world: World, id: int) -> None:
-    """Delete an export. If the bucket is away, `sweep` does so later."""
+async def remove_export(runtime: Runtime, id: int) -> None:
+    """Delete an export. If the bucket is away, `sweep_exports` does so later."""
     with suppress(FileNotFoundError, NotADirectoryError):
-        await asyncio.to_thread(path_of(world, id).unlink)
-    if world.exports is not None:
-        with suppress(StorageAway):
-            await world.exports.delete(id)
+        await asyncio.to_thread(get_export_path(runtime, id).unlink)
+    if runtime.exports.bucket is not None:
+        with suppress(StorageUnavailableError):
+            await runtime.exports.bucket.delete(id)
 
 
-async def sweep(world: World, is_unused: Callable[[int], bool]) -> None:
-    """Delete the files whose IDs are unused. Raises `StorageAway` after those of the disk."""
+async def sweep_exports(runtime: Runtime, is_unused: Callable[[int], bool]) -> None:
+    """Delete the files whose IDs are unused.
+
+    Raises `StorageUnavailableError` after those of the disk.
+    """
 
     def sweep_disk() -> None:
-        for path in folder_of(world).glob("*"):
-            name = path.name.removesuffix(UNFINISHED).removesuffix(".zip")
+        for path in get_exports_dir(runtime).glob("*"):
+            name = path.name.removesuffix(TEMP_SUFFIX).removesuffix(".zip")
             if is_unused(int(name) if name.isdecimal() else 0):
                 path.unlink(missing_ok=True)
 
     await asyncio.to_thread(sweep_disk)
-    if world.exports is not None:
-        for id in filter(is_unused, await world.exports.ids()):
-            await world.exports.delete(id)
+    if runtime.exports.bucket is not None:
+        for id in filter(is_unused, await runtime.exports.bucket.ids()):
+            await runtime.exports.bucket.delete(id)

@@ -10,39 +10,40 @@ from contextlib import suppress
 from msgspec import Struct
 from msgspec.structs import replace
 
-from hearth.actions.operator.admin import UserNamed, find_user
 from hearth.actions.operator.export_contents import write_export
-from hearth.actions.operator.export_files import folder_of, path_of, remove, store, sweep
-from hearth.actions.operator.operator_log import write_down
-from hearth.core.errors import (
-    ROUTE_NOT_FOUND,
-    STORAGE_FULL,
-    Refused,
-    rate_limited,
+from hearth.actions.operator.export_files import (
+    get_export_path,
+    get_exports_dir,
+    remove_export,
+    store_export,
+    sweep_exports,
 )
+from hearth.actions.operator.operator_log import log_operator_action
+from hearth.actions.operator.provisioning import UserSelector, find_user
+from hearth.core.errors import ROUTE_NOT_FOUND, STORAGE_FULL, ApiError, rate_limited
 from hearth.core.ids import created_ms
-from hearth.core.models.exports import (
+from hearth.core.operations import FileDownload, operation
+from hearth.core.operator.exports import (
     COMPLETED,
+    EXPORT_TTL_MS,
     FAILED,
-    KEEP_MS,
     QUEUED,
     GuildExport,
     Harvest,
     HarvestObject,
     harvest_object,
 )
-from hearth.core.operations import File, operation
-from hearth.core.ports.failures import Conflict, StorageAway, StorageFull
-from hearth.world.scopes import AsOperator, AsPerson
-from hearth.world.world import World
+from hearth.core.ports.errors import ConflictError, StorageFullError, StorageUnavailableError
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import HumanScope, OperatorScope
 
 logger = logging.getLogger(__name__)
 
-DAY_MS = 24 * 3_600_000
+EXPORT_INTERVAL_MS = 24 * 3_600_000
 """Time between two exports of a person; `scale` of `[limits]` shortens it."""
 
 
-class ExportMade(Struct):
+class CreatedExport(Struct):
     """The path of an export on the server's disk. The caller removes the file."""
 
     path: str
@@ -52,136 +53,138 @@ class ExportMade(Struct):
 
 
 @operation("POST", "/users/@me/harvest", commits=True)
-async def create_harvest(here: AsPerson) -> HarvestObject:
+async def create_harvest(scope: HumanScope) -> HarvestObject:
     """Start an export of the caller's data, once a day; a failed one may be repeated at once."""
-    world, me = here.world, here.who.user_id
-    folder_of(world)  # Refuses on a server without a disk.
-    now = world.wall_ms()
-    last = await world.directory.harvest(me)
+    runtime, user_id = scope.runtime, scope.caller.user_id
+    get_exports_dir(runtime)  # Refuses on a server without a disk.
+    now = runtime.wall_ms()
+    last = await runtime.metadata.harvest(user_id)
     if last is not None and last.status != FAILED:
-        left_ms = last.created_at_ms + DAY_MS / world.settings.scale - now
-        if left_ms > 0 or last.status == QUEUED:
-            raise rate_limited(max(round(left_ms / 1000, 3), 1.0))
-    harvest = Harvest(user_id=me, id=world.make_id(), created_at_ms=now)
-    await world.commit(here.home, [], [], [], [harvest])
+        remaining_ms = last.created_at_ms + EXPORT_INTERVAL_MS / runtime.settings.scale - now
+        if remaining_ms > 0 or last.status == QUEUED:
+            raise rate_limited(max(round(remaining_ms / 1000, 3), 1.0))
+    harvest = Harvest(user_id=user_id, id=runtime.make_id(), created_at_ms=now)
+    await runtime.commit(scope.aggregate, [], [], [], [harvest])
     if last is not None:
-        await remove(world, last.id)
-    world.tasks.start(_make(world, harvest), name="export")
+        await remove_export(runtime, last.id)
+    runtime.tasks.start(_run_export(runtime, harvest), name="export")
     return harvest_object(harvest)
 
 
 @operation("GET", "/users/@me/harvest")
-async def get_harvest(here: AsPerson) -> HarvestObject | None:
+async def get_harvest(scope: HumanScope) -> HarvestObject | None:
     """Return the caller's last export, as long as it is kept."""
-    harvest = await here.world.directory.harvest(here.who.user_id)
+    harvest = await scope.runtime.metadata.harvest(scope.caller.user_id)
     return None if harvest is None else harvest_object(harvest)
 
 
 @operation("GET", "/users/@me/harvest/{harvest_id}/download")
-async def download_harvest(here: AsPerson, harvest_id: int) -> File:
+async def download_harvest(scope: HumanScope, harvest_id: int) -> FileDownload:
     """Return the file of the caller's export."""
-    harvest = await here.world.directory.harvest(here.who.user_id)
+    harvest = await scope.runtime.metadata.harvest(scope.caller.user_id)
     if harvest is None or harvest.id != harvest_id or harvest.status != COMPLETED:
-        raise Refused(ROUTE_NOT_FOUND)
-    path = str(path_of(here.world, harvest_id))
-    return File(path=path, name=f"data-{harvest_id}.zip", export_id=harvest_id)
+        raise ApiError(ROUTE_NOT_FOUND)
+    path = str(get_export_path(scope.runtime, harvest_id))
+    return FileDownload(path=path, name=f"data-{harvest_id}.zip", export_id=harvest_id)
 
 
 # Operations of the operator
 
 
 @operation(name="export_user")
-async def export_user(here: AsOperator, body: UserNamed) -> ExportMade:
+async def export_user(scope: OperatorScope, body: UserSelector) -> CreatedExport:
     """Write all data of a person or bot to a file. The operator log records it first."""
-    world = here.world
-    folder = folder_of(world)
-    user = await find_user(world, body.user)
-    path = path_of(world, await write_down(here, "export_user", user.id))
-    async with world.exporting:
+    runtime = scope.runtime
+    folder = get_exports_dir(runtime)
+    user = await find_user(runtime, body.user)
+    path = get_export_path(runtime, await log_operator_action(scope, "export_user", user.id))
+    async with runtime.exports.lock:
         try:
-            await write_export(world, user.id, path)
-        except StorageFull as error:  # The storage of files is away.
-            raise error.refused() from error
+            await write_export(runtime, user.id, path)
+        except StorageFullError as error:  # The storage of files is away.
+            raise error.to_api_error() from error
         except OSError as error:
             logger.warning("export failed user=%d reason=%s", user.id, error.strerror)
             if error.errno != errno.ENOSPC:
-                raise Refused(STORAGE_FULL) from error
-            full = StorageFull(f"The disk of {folder} has no room for this export.")
-            raise full.refused() from full
-    return ExportMade(str(path))
+                raise ApiError(STORAGE_FULL) from error
+            full = StorageFullError(f"The disk of {folder} has no room for this export.")
+            raise full.to_api_error() from full
+    return CreatedExport(str(path))
 
 
 # Files of exports
 
 
-async def forget_export(world: World, user_id: int) -> None:
+async def delete_user_export(runtime: Runtime, user_id: int) -> None:
     """Remove the file of a deleted person; SQL deletes its row with the account."""
-    harvest = await world.directory.harvest(user_id)
-    if harvest is not None and world.settings.data is not None:
-        await remove(world, harvest.id)
+    harvest = await runtime.metadata.harvest(user_id)
+    if harvest is not None and runtime.settings.data is not None:
+        await remove_export(runtime, harvest.id)
 
 
-async def finish_exports(world: World) -> None:
+async def resume_exports(runtime: Runtime) -> None:
     """Remove unfinished and unknown files, then make the exports that a restart interrupted."""
-    if world.settings.data is None:
+    if runtime.settings.data is None:
         return
-    await _tidy(world, grace_ms=0)
-    for harvest in await world.directory.harvests():
+    await _prune(runtime, grace_ms=0)
+    for harvest in await runtime.metadata.harvests():
         if harvest.status == QUEUED:
-            await _make(world, harvest)
+            await _run_export(runtime, harvest)
 
 
-async def tidy_exports(world: World) -> None:
+async def prune_exports(runtime: Runtime) -> None:
     """Remove expired exports."""
-    if world.settings.data is not None:
-        await _tidy(world, grace_ms=DAY_MS)
+    if runtime.settings.data is not None:
+        await _prune(runtime, grace_ms=EXPORT_INTERVAL_MS)
 
 
-async def _tidy(world: World, grace_ms: int) -> None:
+async def _prune(runtime: Runtime, grace_ms: int) -> None:
     """Delete expired exports, and files older than `grace_ms` that belong to no export."""
-    now = world.wall_ms()
-    known = [*await world.directory.harvests(), *await world.directory.guild_exports()]
-    old = [each for each in known if each.created_at_ms <= now - KEEP_MS]
+    now = runtime.wall_ms()
+    known = [*await runtime.metadata.harvests(), *await runtime.metadata.guild_exports()]
+    old = [export for export in known if export.created_at_ms <= now - EXPORT_TTL_MS]
     if old:
-        await world.write([], old)
-    kept = {each.id for each in known if each not in old and each.status == COMPLETED}
-    with suppress(StorageAway):  # The bucket itself logs that it is away.
-        await sweep(world, lambda id: id not in kept and created_ms(id) <= now - grace_ms)
-        for each in known:
-            if each.id in kept and not await store(world, each.id):
-                await _give_up(world, each)
+        await runtime.write([], old)
+    retained = {export.id for export in known if export not in old and export.status == COMPLETED}
+    with suppress(StorageUnavailableError):  # The bucket itself logs that it is away.
+        await sweep_exports(
+            runtime, lambda id: id not in retained and created_ms(id) <= now - grace_ms
+        )
+        for export in known:
+            if export.id in retained and not await store_export(runtime, export.id):
+                await _mark_failed(runtime, export)
 
 
-async def _give_up(world: World, export: Harvest | GuildExport) -> None:
+async def _mark_failed(runtime: Runtime, export: Harvest | GuildExport) -> None:
     """Let a person repeat an export whose file is lost, as after a restore or a move."""
     if isinstance(export, Harvest):
-        last = await world.directory.harvest(export.user_id)
+        last = await runtime.metadata.harvest(export.user_id)
     else:
-        last = await world.directory.guild_export(export.guild_id)
+        last = await runtime.metadata.guild_export(export.guild_id)
     if last == export:
-        with suppress(Conflict):  # The person or the guild was deleted meanwhile.
-            await world.write([replace(export, status=FAILED)])
+        with suppress(ConflictError):  # The person or the guild was deleted meanwhile.
+            await runtime.write([replace(export, status=FAILED)])
 
 
-async def _make(world: World, harvest: Harvest) -> None:
+async def _run_export(runtime: Runtime, harvest: Harvest) -> None:
     """Write the file of an export and record the outcome. One export runs at a time."""
     user_id = harvest.user_id
-    path = path_of(world, harvest.id)
-    async with world.exporting:
-        if await world.directory.harvest(user_id) != harvest:
+    path = get_export_path(runtime, harvest.id)
+    async with runtime.exports.lock:
+        if await runtime.metadata.harvest(user_id) != harvest:
             return
         try:
-            await write_export(world, user_id, path)
-            await store(world, harvest.id)
+            await write_export(runtime, user_id, path)
+            await store_export(runtime, harvest.id)
             status = COMPLETED
-        except (OSError, StorageFull) as error:
+        except (OSError, StorageFullError) as error:
             reason = error.strerror if isinstance(error, OSError) else error
             logger.warning("export failed user=%d reason=%s", user_id, reason)
-            await remove(world, harvest.id)
+            await remove_export(runtime, harvest.id)
             status = FAILED
-        done = replace(harvest, status=status, completed_at_ms=world.wall_ms())
+        done = replace(harvest, status=status, completed_at_ms=runtime.wall_ms())
         try:
-            await world.write([done])
-        except (Conflict, Refused):
+            await runtime.write([done])
+        except (ConflictError, ApiError):
             # The person was deleted meanwhile, or the disk is full; the next start tries again.
-            await remove(world, harvest.id)
+            await remove_export(runtime, harvest.id)

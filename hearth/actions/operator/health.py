@@ -5,7 +5,7 @@ from msgspec import Struct
 from hearth import __version__
 from hearth.core.ids import created_ms
 from hearth.core.operations import operation
-from hearth.world.scopes import AsOperator
+from hearth.runtime.scopes import OperatorScope
 
 
 class HealthReport(Struct, frozen=True):
@@ -22,8 +22,10 @@ class HealthReport(Struct, frozen=True):
 
 
 @operation(name="report_health")
-async def report_health(here: AsOperator) -> HealthReport:
+async def report_health(scope: OperatorScope) -> HealthReport:
     """Return the facts that only the running server knows."""
-    world = here.world
-    place = None if world.backup_schedule is None else world.backup_schedule.place
-    return HealthReport(__version__, world.settings.listening, created_ms(world.ids.last), place)
+    runtime = scope.runtime
+    destination = None if runtime.backups.schedule is None else runtime.backups.schedule.destination
+    return HealthReport(
+        __version__, runtime.settings.listening, created_ms(runtime.ids.last), destination
+    )

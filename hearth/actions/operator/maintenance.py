@@ -10,38 +10,43 @@ from msgspec import UNSET, Meta, Struct
 from msgspec.structs import replace
 
 from hearth import __version__
-from hearth.actions.messages.search import clear
-from hearth.actions.operator.alerts import settle_alerts
-from hearth.actions.operator.operator_log import write_down
+from hearth.actions.messages.search import clear_search_index
+from hearth.actions.operator.alerts import flush_alerts
+from hearth.actions.operator.operator_log import log_operator_action
 from hearth.actions.operator.statistics import show_stats
-from hearth.core.errors import FEATURE_DISABLED, Refused, invalid_form
-from hearth.core.figures import SLOTS, STEPS, Span, first_of
-from hearth.core.models.maintenance import (
-    Figures,
-    Finding,
-    MachineState,
-    RecoveryAsked,
-    RecoveryStep,
-    Task,
-)
-from hearth.core.models.operators import AlertObject, OperatorEntry, alert_object
+from hearth.core.backups.takeover import get_takeover_reason
+from hearth.core.errors import FEATURE_DISABLED, ApiError, invalid_form
+from hearth.core.messages.erasure.ports import CompactionResult, Compactor
 from hearth.core.operations import operation
-from hearth.core.ports.compaction import Compacted, Compactor
-from hearth.core.ports.maintenance import Machine, MachineTask
-from hearth.core.take_over import doubt_of
-from hearth.core.wire import timestamp
-from hearth.world import future_ids
-from hearth.world.scopes import AsOperator
-from hearth.world.upkeep import check
-from hearth.world.world import World
+from hearth.core.operator.maintenance import (
+    MaintenanceState,
+    MaintenanceTask,
+    RecoveryForm,
+    RecoveryStep,
+    StatisticsSample,
+    TaskFinding,
+)
+from hearth.core.operator.models import AlertObject, OperatorLogEntry, alert_object
+from hearth.core.operator.ports import Maintenance, MaintenanceTaskName
+from hearth.core.operator.statistics import (
+    SLOT_COUNTS,
+    STEP_SECONDS,
+    StatisticsSpan,
+    oldest_period_start,
+)
+from hearth.core.serialization import timestamp
+from hearth.runtime import future_ids
+from hearth.runtime.maintenance import check_stores
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import OperatorScope
 
 logger = logging.getLogger(__name__)
 
 TaskName = Literal[
-    MachineTask, "check", "compact", "search", "stats", "backup", "backup_test", "take_over"
+    MaintenanceTaskName, "check", "compact", "search", "stats", "backup", "backup_test", "take_over"
 ]
 
-_SUMMARIES: dict[TaskName, str] = {
+_TASK_SUMMARIES: dict[TaskName, str] = {
     "doctor": "Check the server",
     "voice": "Check voice",
     "mail": "Send a test mail",
@@ -58,7 +63,7 @@ _SUMMARIES: dict[TaskName, str] = {
     "take_over": "Take the place of backups over",
 }
 
-_STEPS: dict[RecoveryStep, str] = {
+_STEP_SUMMARIES: dict[RecoveryStep, str] = {
     "find": "List the backups",
     "test_key": "Test a private key with the backup {}",
     "prepare": "Fetch the backup {} for a restore",
@@ -68,30 +73,30 @@ _STEPS: dict[RecoveryStep, str] = {
     "delete_kept": "Delete the data that restores and rollbacks have set aside",
 }
 
-_CANCELLABLE = "find", "test_key", "prepare"
+_CANCELABLE_STEPS = "find", "test_key", "prepare"
 """The steps that `discard` ends."""
 
-MOST_FINDINGS = 100
+MAX_FINDINGS = 100
 """Maximum faults that the check of the data shows."""
 
-MOST_ROOMS = 100
+MAX_ROOMS = 100
 """Maximum voice channels that are listed."""
 
 
-class TaskAsked(Struct):
-    """The task to start. `address` gets the test mail."""
+class TaskForm(Struct):
+    """The task to start. `address` gets the test email."""
 
     name: TaskName
     address: Annotated[str, Meta(max_length=254)] = ""
 
 
-class CompactionAsked(Struct):
+class CompactionForm(Struct):
     """Whether to delete the snapshot of the last upgrade too, which a rollback needs."""
 
     delete_snapshot: bool = False
 
 
-class RoomShown(Struct):
+class RoomSummary(Struct):
     """A voice channel in use. A private call has no names."""
 
     guild: str | None
@@ -99,31 +104,31 @@ class RoomShown(Struct):
     people: int
 
 
-class ServerShown(Struct, kw_only=True):
+class ServerOverview(Struct, kw_only=True):
     """Everything that the pages about the server show."""
 
     version: str
-    machine: MachineState
+    machine: MaintenanceState
     alerts: list[AlertObject]
-    tasks: dict[str, Task]
-    rooms: list[RoomShown]
+    tasks: dict[str, MaintenanceTask]
+    rooms: list[RoomSummary]
     search_ready: bool
 
 
-class FiguresAsked(Struct):
+class StatisticsForm(Struct):
     """The time that the graphs show."""
 
-    span: Span = "hour"
+    span: StatisticsSpan = "hour"
 
 
-class FiguresShown(Struct, kw_only=True):
+class StatisticsSeries(Struct, kw_only=True):
     """The figures of now, and of `slots` periods of `step_s` from `first_s` on, without gaps."""
 
-    now: Figures | None
+    now: StatisticsSample | None
     first_s: int
     step_s: int
     slots: int
-    past: list[Figures]
+    past: list[StatisticsSample]
 
 
 class BackupKey(Struct):
@@ -133,181 +138,196 @@ class BackupKey(Struct):
     public_key: str
 
 
-def task_summary(body: TaskAsked) -> str:
+def summarize_task(body: TaskForm) -> str:
     """Return the entry of the operator log for a task."""
-    return _SUMMARIES[body.name]
+    return _TASK_SUMMARIES[body.name]
 
 
-def recovery_summary(body: RecoveryAsked) -> str:
+def summarize_recovery(body: RecoveryForm) -> str:
     """Return the entry of the operator log for a step. It has neither the key nor a password."""
     place = body.place.get("backups.place")
     at = f" at {place.rpartition('@')[2]}" if isinstance(place, str) else ""
-    return _STEPS[body.step].format(body.backup) + at
+    return _STEP_SUMMARIES[body.step].format(body.backup) + at
 
 
 @operation(name="show_server")
-async def show_server(here: AsOperator) -> ServerShown:
+async def show_server(scope: OperatorScope) -> ServerOverview:
     """Return the state of the running server."""
-    world = here.world
-    machine = await _machine(world).state()
-    await settle_alerts(world)
-    return ServerShown(
+    runtime = scope.runtime
+    machine = await _require_maintenance(runtime).state()
+    await flush_alerts(runtime)
+    return ServerOverview(
         version=__version__,
         machine=machine,
-        alerts=[alert_object(each) for each in world.alerts.active()],
-        tasks=world.console_tasks,
-        rooms=_rooms(world),
-        search_ready=world.indexing.ready,
+        alerts=[alert_object(each) for each in runtime.alerts.active()],
+        tasks=runtime.operator.tasks,
+        rooms=_list_rooms(runtime),
+        search_ready=runtime.search.ready,
     )
 
 
 @operation(name="show_figures")
-async def show_figures(here: AsOperator, body: FiguresAsked) -> FiguresShown:
+async def show_figures(scope: OperatorScope, body: StatisticsForm) -> StatisticsSeries:
     """Return the figures of now, and those of an hour, a day or a month."""
-    step_s = STEPS[body.span]
-    now, past = await _machine(here.world).figures(step_s)
-    first_s = first_of(step_s, here.world.clock.wall())
-    return FiguresShown(now=now, first_s=first_s, step_s=step_s, slots=SLOTS[step_s], past=past)
+    step_s = STEP_SECONDS[body.span]
+    now, past = await _require_maintenance(scope.runtime).statistics(step_s)
+    first_s = oldest_period_start(step_s, scope.runtime.clock.wall())
+    return StatisticsSeries(
+        now=now, first_s=first_s, step_s=step_s, slots=SLOT_COUNTS[step_s], past=past
+    )
 
 
 @operation(name="create_backup_key")
-async def create_backup_key(here: AsOperator) -> BackupKey:
+async def create_backup_key(scope: OperatorScope) -> BackupKey:
     """Return a new key pair. Backups use it once its public key is in the settings."""
-    return BackupKey(*await _machine(here.world).new_backup_key())
+    return BackupKey(*await _require_maintenance(scope.runtime).generate_backup_key())
 
 
 @operation(name="compact_storage")
-async def compact_storage(here: AsOperator, body: CompactionAsked) -> Compacted:
+async def compact_storage(scope: OperatorScope, body: CompactionForm) -> CompactionResult:
     """Rewrite the data files without the remains of deleted data."""
-    compactor = _compactor(here.world)
-    await write_down(here, "compact_storage")
+    compactor = _require_compactor(scope.runtime)
+    await log_operator_action(scope, "compact_storage")
     return await compactor.run(delete_snapshot=body.delete_snapshot)
 
 
 @operation(name="start_task")
-async def start_task(here: AsOperator, body: TaskAsked) -> Task:
+async def start_task(scope: OperatorScope, body: TaskForm) -> MaintenanceTask:
     """Start long work in the background, unless it runs already. `show_server` has its result."""
-    world = here.world
-    _machine(world)
-    await write_down(here, "start_task", summary=task_summary(body))
-    task = world.console_tasks.get(body.name)
+    runtime = scope.runtime
+    _require_maintenance(runtime)
+    await log_operator_action(scope, "start_task", summary=summarize_task(body))
+    task = runtime.operator.tasks.get(body.name)
     if task is None or task.ended_at is not None:
-        task = world.console_tasks[body.name] = Task(started_at=timestamp(world.wall_ms()))
-        world.tasks.start(
-            _run(world, body.name, _work(here, body, task), task), name=f"task-{body.name}"
+        task = runtime.operator.tasks[body.name] = MaintenanceTask(
+            started_at=timestamp(runtime.wall_ms())
+        )
+        runtime.tasks.start(
+            _run_task(runtime, body.name, _execute_task(scope, body, task), task),
+            name=f"task-{body.name}",
         )
     return task
 
 
 @operation(name="start_recovery")
-async def start_recovery(here: AsOperator, body: RecoveryAsked) -> Task:
+async def start_recovery(scope: OperatorScope, body: RecoveryForm) -> MaintenanceTask:
     """Start a step of a restore or a rollback in the background. `show_server` has its result."""
-    world, tasks = here.world, here.world.console_tasks
-    _machine(world)
-    entry_id = await write_down(here, "start_recovery", summary=recovery_summary(body))
-    entry = await world.directory.operator_entry(entry_id)
+    runtime, tasks = scope.runtime, scope.runtime.operator.tasks
+    _require_maintenance(runtime)
+    entry_id = await log_operator_action(scope, "start_recovery", summary=summarize_recovery(body))
+    entry = await runtime.metadata.operator_entry(entry_id)
     assert entry is not None
-    running = {name for name in _STEPS if name in tasks and tasks[name].ended_at is None}
-    if running.difference(_CANCELLABLE if body.step == "discard" else ()):
+    running = {name for name in _STEP_SUMMARIES if name in tasks and tasks[name].ended_at is None}
+    if running.difference(_CANCELABLE_STEPS if body.step == "discard" else ()):
         raise invalid_form((("step",), "RECOVERY_RUNNING", "Another step is running. Wait for it."))
-    task = tasks[body.step] = Task(started_at=timestamp(world.wall_ms()))
-    work = _run(world, body.step, _recover(world, body, entry, task), task)
-    world.tasks.start(work, name=f"task-{body.step}")
+    task = tasks[body.step] = MaintenanceTask(started_at=timestamp(runtime.wall_ms()))
+    work = _run_task(runtime, body.step, _recover(runtime, body, entry, task), task)
+    runtime.tasks.start(work, name=f"task-{body.step}")
     return task
 
 
 async def _recover(
-    world: World, asked: RecoveryAsked, entry: OperatorEntry, task: Task
-) -> list[Finding]:
+    runtime: Runtime, form: RecoveryForm, entry: OperatorLogEntry, task: MaintenanceTask
+) -> list[TaskFinding]:
     """Do a step, and mark its entry in the operator log if it fails."""
 
-    async def mark() -> None:
-        with suppress(Refused):
-            await world.write([replace(entry, refused=True)])
+    async def mark_failed() -> None:
+        with suppress(ApiError):
+            await runtime.write([replace(entry, refused=True)])
 
     try:
-        findings = await _machine(world).recover(asked, entry, task)
+        findings = await _require_maintenance(runtime).recover(form, entry, task)
     except Exception:
-        await mark()
+        await mark_failed()
         raise
-    if any(each.state == "trouble" for each in findings):
-        await mark()
+    if any(finding.state == "trouble" for finding in findings):
+        await mark_failed()
     return findings
 
 
-async def _run(world: World, name: str, work: Awaitable[list[Finding]], task: Task) -> None:
+async def _run_task(
+    runtime: Runtime, name: str, work: Awaitable[list[TaskFinding]], task: MaintenanceTask
+) -> None:
     try:
         task.findings = await work
-    except Refused as refused:
-        task.findings = [Finding("server", "trouble", refused.error.text, "Try again later.")]
+    except ApiError as exc:
+        task.findings = [TaskFinding("server", "trouble", exc.error.text, "Try again later.")]
     except Exception:
         logger.exception("task failed name=%s", name)
-        task.findings = [Finding("server", "trouble", "The task failed.", "The log says why.")]
-    task.ended_at = timestamp(world.wall_ms())
+        task.findings = [TaskFinding("server", "trouble", "The task failed.", "The log says why.")]
+    task.ended_at = timestamp(runtime.wall_ms())
 
 
-async def _work(here: AsOperator, asked: TaskAsked, task: Task) -> list[Finding]:
-    world = here.world
-    match asked.name:
+async def _execute_task(
+    scope: OperatorScope, form: TaskForm, task: MaintenanceTask
+) -> list[TaskFinding]:
+    runtime = scope.runtime
+    match form.name:
         case "check":
-            faults = [*await check(world), *await future_ids.faults(world)]
-            if (more := len(faults) - MOST_FINDINGS) > 0:
-                faults[MOST_FINDINGS:] = [f"Further faults: {more}."]
-            return [Finding("data", "trouble", each) for each in faults]
+            faults = [*await check_stores(runtime), *await future_ids.find_problems(runtime)]
+            if (more := len(faults) - MAX_FINDINGS) > 0:
+                faults[MAX_FINDINGS:] = [f"Further faults: {more}."]
+            return [TaskFinding("data", "trouble", fault) for fault in faults]
         case "compact":
-            done = await _compactor(world).run()
+            done = await _require_compactor(runtime).run()
             return [
-                *(Finding("data", "trouble", failure) for failure in done.failures),
+                *(TaskFinding("data", "trouble", failure) for failure in done.failures),
                 *(
-                    Finding("data", "warning", f"Deleted data can remain in {place}.")
+                    TaskFinding("data", "warning", f"Deleted data can remain in {place}.")
                     for place in done.copies
                 ),
             ]
         case "search":
-            await clear(world)
+            await clear_search_index(runtime)
             return []
         case "stats":
-            task.value = await show_stats(here)
+            task.value = await show_stats(scope)
             return []
         case "backup" | "backup_test" | "take_over":
-            return await _back_up(world, asked.name)
+            return await _back_up(runtime, form.name)
         case name:
-            return await _machine(world).run(name, asked.address)
+            return await _require_maintenance(runtime).run(name, form.address)
 
 
-async def _back_up(world: World, name: str) -> list[Finding]:
-    if world.backup_schedule is None:
-        return [Finding("backups", "trouble", "Backups have no place.", "Set them up first.")]
-    run = world.backup_schedule.run
+async def _back_up(runtime: Runtime, name: str) -> list[TaskFinding]:
+    if runtime.backups.schedule is None:
+        return [TaskFinding("backups", "trouble", "Backups have no place.", "Set them up first.")]
+    run = runtime.backups.schedule.run
     report = await run(test=name == "backup_test", take_over=name == "take_over")
-    troubles = filter(None, (report.backup_trouble, report.test_trouble, report.place_trouble))
+    problems = filter(None, (report.backup_trouble, report.test_trouble, report.place_trouble))
     return [
-        Finding("backups", "trouble", each.text, each.remedy, doubt_of(each.remedy) or UNSET)
-        for each in troubles
+        TaskFinding(
+            "backups",
+            "trouble",
+            problem.text,
+            problem.remedy,
+            get_takeover_reason(problem.remedy) or UNSET,
+        )
+        for problem in problems
     ]
 
 
-def _rooms(world: World) -> list[RoomShown]:
+def _list_rooms(runtime: Runtime) -> list[RoomSummary]:
     """Return the fullest voice channels."""
-    rooms: list[RoomShown] = []
-    for home in world.homes.values():
-        if (snapshot := home.snapshot) is None or not snapshot.voice_states:
+    rooms: list[RoomSummary] = []
+    for aggregate in runtime.aggregates.values():
+        if (snapshot := aggregate.snapshot) is None or not snapshot.voice_states:
             continue
-        counts = Counter(each.channel_id for each in snapshot.voice_states.values())
-        for channel_id, people in counts.items():
+        counts = Counter(state.channel_id for state in snapshot.voice_states.values())
+        for channel_id, participants in counts.items():
             guild, channel = snapshot.guild, snapshot.channel(channel_id or 0)
             names = (guild.name, channel.name) if guild and channel else (None, None)
-            rooms.append(RoomShown(*names, people))
-    return sorted(rooms, key=lambda each: -each.people)[:MOST_ROOMS]
+            rooms.append(RoomSummary(*names, participants))
+    return sorted(rooms, key=lambda each: -each.people)[:MAX_ROOMS]
 
 
-def _machine(world: World) -> Machine:
-    if world.machine is None:
-        raise Refused(FEATURE_DISABLED)
-    return world.machine
+def _require_maintenance(runtime: Runtime) -> Maintenance:
+    if runtime.operator.machine is None:
+        raise ApiError(FEATURE_DISABLED)
+    return runtime.operator.machine
 
 
-def _compactor(world: World) -> Compactor:
-    if world.compactor is None:
-        raise Refused(FEATURE_DISABLED)
-    return world.compactor
+def _require_compactor(runtime: Runtime) -> Compactor:
+    if runtime.messages.compactor is None:
+        raise ApiError(FEATURE_DISABLED)
+    return runtime.messages.compactor

@@ -9,13 +9,19 @@ from typing import Annotated, Any
 
 from msgspec import Meta, Struct
 
-from hearth.actions.bots.owners import new_token
+from hearth.actions.bots.developer_portal import rotate_bot_token
 from hearth.actions.messages.scheduled import hold_scheduled
-from hearth.actions.operator.admin import GuildNamed, TokenMade, UserNamed, find_guild_id, find_user
-from hearth.actions.operator.operator_log import write_down
-from hearth.actions.people.accounts import links_made_by
-from hearth.actions.people.ended_sessions import ended
-from hearth.actions.people.sessions import id_hash
+from hearth.actions.operator.operator_log import log_operator_action
+from hearth.actions.operator.provisioning import (
+    CreatedToken,
+    GuildSelector,
+    UserSelector,
+    find_guild_id,
+    find_user,
+)
+from hearth.actions.users.auth.registration import links_created_by
+from hearth.actions.users.auth.revoked_sessions import revocation_rows
+from hearth.actions.users.auth.sessions import session_id_hash
 from hearth.core.errors import (
     INVALID_ACCOUNT_TYPE,
     UNAUTHORIZED,
@@ -24,100 +30,100 @@ from hearth.core.errors import (
     UNKNOWN_MESSAGE,
     UNKNOWN_ROLE,
     UNKNOWN_STICKER,
-    Error,
-    Refused,
+    ApiError,
+    ErrorSpec,
     invalid_form,
 )
-from hearth.core.events.messages import MessageDelete
+from hearth.core.guilds.bans import BanObject, BanPut, BansQuery, DeleteSeconds
+from hearth.core.guilds.forms import GuildPatch
+from hearth.core.guilds.invites import InviteCreateForm, InviteObject
+from hearth.core.guilds.members import MemberObject, MemberSearchQuery, MembersQuery
+from hearth.core.guilds.roles import Role, RoleObject
 from hearth.core.ids import MAX_ID
-from hearth.core.models.bans import BanObject, BanPut, BansQuery, DeleteSeconds
-from hearth.core.models.emojis import Emoji, EmojiObject
-from hearth.core.models.guild_forms import GuildPatch
-from hearth.core.models.invites import InviteCreate, InviteObject
-from hearth.core.models.members import MemberObject, MemberSearchQuery, MembersQuery
-from hearth.core.models.messages import MessageObject
-from hearth.core.models.roles import Role, RoleObject
-from hearth.core.models.stickers import Sticker, StickerObject
+from hearth.core.messages.events import MessageDelete
+from hearth.core.messages.expressions.emojis import Emoji, EmojiObject
+from hearth.core.messages.expressions.stickers import Sticker, StickerObject
+from hearth.core.messages.log import EntryKind, EntryNotFoundError, LogEntry
+from hearth.core.messages.models import MessageObject
 from hearth.core.operations import OPERATIONS, OPERATOR, SYSTEM, operation
-from hearth.core.ports.message_log import Entry, Kind, Missing
-from hearth.core.wire import Snowflake
-from hearth.world.gate import call
-from hearth.world.scopes import AsOperator, InChannel, OfUser
-from hearth.world.world import World
+from hearth.core.serialization import Snowflake
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import ChannelScope, OperatorScope, SystemUserScope
 
-After = Annotated[int, Meta(ge=0, le=MAX_ID)]
-Most = Annotated[int, Meta(ge=1, le=1000)]
+AfterId = Annotated[int, Meta(ge=0, le=MAX_ID)]
+PageLimit = Annotated[int, Meta(ge=1, le=1000)]
 
 
-class Done(Struct):
+class AffectedId(Struct):
     """The ID of the changed thing, or the code of an invite."""
 
     id: str
 
 
-class Ended(Struct):
+class EndedSessionCount(Struct):
     """The number of ended sessions."""
 
     ended: int
 
 
-class SessionsEnd(UserNamed):
+class EndSessionsForm(UserSelector):
     """The user whose sessions end: one, by its ID in the list, or all."""
 
     session: str | None = None
 
 
-class SessionsOf(Struct):
+class SessionSelector(Struct):
     """The session to end; None ends all."""
 
     session: str | None = None
 
 
-class GuildPage(GuildNamed):
+class GuildPageForm(GuildSelector):
     """A part of a guild's list: up to `limit` users with IDs above `after`."""
 
-    after: After = 0
-    limit: Most = 100
+    after: AfterId = 0
+    limit: PageLimit = 100
 
 
-class MembersPage(GuildPage):
+class MemberPageForm(GuildPageForm):
     """A part of a guild's members. With `query`, those whose name begins with it, on one page."""
 
     query: Annotated[str, Meta(max_length=100)] = ""
 
 
-class GuildGiven(GuildNamed):
+class MemberSelector(GuildSelector):
     """A guild and a user."""
 
     user: str
 
 
-class RoleGiven(GuildGiven):
+class MemberRoleForm(MemberSelector):
     """A guild's role, by name or ID, and a member."""
 
     role: str
 
 
-class EmojiNamed(GuildNamed):
+class EmojiSelector(GuildSelector):
     """A guild's emoji, by name or ID."""
 
     emoji: str
 
 
-class StickerNamed(GuildNamed):
+class StickerSelector(GuildSelector):
     """A guild's sticker, by name or ID."""
 
     sticker: str
 
 
-class BanAdd(GuildGiven):
+class AdminBanForm(MemberSelector):
     """The user to ban, the reason, and the period whose messages are deleted."""
 
     reason: Annotated[str, Meta(max_length=512)] | None = None
     delete_message_seconds: DeleteSeconds = 0
 
 
-class InviteAdd(Struct):
+class AdminInviteForm(Struct):
     """The channel of a new invite, its lifetime in seconds and its maximum uses; 0 is no limit."""
 
     channel: Snowflake
@@ -125,64 +131,64 @@ class InviteAdd(Struct):
     max_uses: Annotated[int, Meta(ge=0, le=100)] = 0
 
 
-class InviteNamed(Struct):
+class InviteSelector(Struct):
     """An invite by its code."""
 
     code: str
 
 
-class MessageNamed(Struct):
+class MessageSelector(Struct):
     """A message, by the IDs of its channel and its own."""
 
     channel: Snowflake
     message: Snowflake
 
 
-class Members(Struct):
+class AdminMemberList(Struct):
     """Members, by ID."""
 
     members: list[MemberObject]
 
 
-class Invites(Struct):
+class AdminInviteList(Struct):
     """Invites."""
 
     invites: list[InviteObject]
 
 
-class Roles(Struct):
+class AdminRoleList(Struct):
     """Roles."""
 
     roles: list[RoleObject]
 
 
-class Bans(Struct):
+class AdminBanList(Struct):
     """Bans, by user ID."""
 
     bans: list[BanObject]
 
 
-class Emojis(Struct):
+class AdminEmojiList(Struct):
     """Emojis."""
 
     emojis: list[EmojiObject]
 
 
-class Stickers(Struct):
+class AdminStickerList(Struct):
     """Stickers."""
 
     stickers: list[StickerObject]
 
 
-class MessageShown(Struct):
+class AdminMessageDetails(Struct):
     """A message as its readers see it. `private` is true for DMs and groups."""
 
     private: bool
     message: MessageObject
 
 
-async def _ask(
-    here: AsOperator,
+async def _call_as_operator(
+    scope: OperatorScope,
     name: str,
     params: Mapping[str, int | str],
     body: Struct | None = None,
@@ -190,168 +196,188 @@ async def _ask(
     reason: str | None = None,
 ) -> Any:
     """Return the result of a member's operation, run by the operator."""
-    reply = await call(here.world, OPERATIONS[name], OPERATOR, params, body, query, reason)
-    return reply.value
+    response = await dispatch(
+        scope.runtime, OPERATIONS[name], OPERATOR, params, body, query, reason
+    )
+    return response.value
 
 
-async def _in_guild(world: World, body: GuildGiven) -> dict[str, int]:
-    guild_id = await find_guild_id(world, body.guild)
-    return {"guild_id": guild_id, "user_id": (await find_user(world, body.user)).id}
+async def _resolve_member(runtime: Runtime, body: MemberSelector) -> dict[str, int]:
+    guild_id = await find_guild_id(runtime, body.guild)
+    return {"guild_id": guild_id, "user_id": (await find_user(runtime, body.user)).id}
 
 
 # Sessions and tokens
 
 
 @operation(name="end_sessions")
-async def end_sessions(here: AsOperator, body: SessionsEnd) -> Ended:
+async def end_sessions(scope: OperatorScope, body: EndSessionsForm) -> EndedSessionCount:
     """End one or all sessions of a person or bot. Their tokens stop working."""
-    user = await find_user(here.world, body.user)
-    await write_down(here, "end_sessions", user.id)
-    return Ended(await _end(here, user.id, body.session))
+    user = await find_user(scope.runtime, body.user)
+    await log_operator_action(scope, "end_sessions", user.id)
+    return EndedSessionCount(await _end_sessions(scope, user.id, body.session))
 
 
 @operation(name="reset_bot_token")
-async def reset_bot_token(here: AsOperator, body: UserNamed) -> TokenMade:
+async def reset_bot_token(scope: OperatorScope, body: UserSelector) -> CreatedToken:
     """Replace all tokens of a bot by a new one."""
-    user = await find_user(here.world, body.user)
+    user = await find_user(scope.runtime, body.user)
     if not user.bot:
-        raise Refused(INVALID_ACCOUNT_TYPE)
-    await write_down(here, "reset_bot_token", user.id)
-    return TokenMade((await new_token(here.world, user.id)).token)
+        raise ApiError(INVALID_ACCOUNT_TYPE)
+    await log_operator_action(scope, "reset_bot_token", user.id)
+    return CreatedToken((await rotate_bot_token(scope.runtime, user.id)).token)
 
 
-async def _end(here: AsOperator, user_id: int, session: str | None) -> int:
+async def _end_sessions(scope: OperatorScope, user_id: int, session: str | None) -> int:
     operation = OPERATIONS["end_sessions_of"]
-    wish = SessionsOf(session)
-    return (await call(here.world, operation, SYSTEM, {"user_id": user_id}, wish)).value.ended
+    form = SessionSelector(session)
+    return (
+        await dispatch(scope.runtime, operation, SYSTEM, {"user_id": user_id}, form)
+    ).value.ended
 
 
 @operation(name="end_sessions_of", commits=True)
-async def end_sessions_of(here: OfUser, body: SessionsOf) -> Ended:
-    """End sessions of a user and close their connections, under the lock of the user's home."""
-    world, user_id = here.world, int(here.params["user_id"])
-    tokens = await world.directory.tokens_of(user_id)
-    gone = [each for each in tokens if body.session in (None, id_hash(each.hash))]
-    if body.session is not None and not gone:
+async def end_sessions_of(scope: SystemUserScope, body: SessionSelector) -> EndedSessionCount:
+    """End sessions of a user and close their connections, under the lock of the user's
+    aggregate.
+    """
+    runtime, user_id = scope.runtime, int(scope.params["user_id"])
+    tokens = await runtime.metadata.user_tokens(user_id)
+    revoked = [token for token in tokens if body.session in (None, session_id_hash(token.hash))]
+    if body.session is not None and not revoked:
         raise invalid_form((("session",), "INVALID_SESSION", "There is no such session."))
-    links = await links_made_by(world, user_id)
-    trusted = {token.hash: token.hash for token in tokens if token not in gone}
-    held, tell = await hold_scheduled(world, user_id, trusted)
-    await world.commit(here.home, [], [*gone, *links], tell, [*ended(world, gone), *held])
-    return Ended(len(gone))
+    links = await links_created_by(runtime, user_id)
+    trusted = {token.hash: token.hash for token in tokens if token not in revoked}
+    held, events = await hold_scheduled(runtime, user_id, trusted)
+    await runtime.commit(
+        scope.aggregate, [], [*revoked, *links], events, [*revocation_rows(runtime, revoked), *held]
+    )
+    return EndedSessionCount(len(revoked))
 
 
 # Guilds
 
 
 @operation(name="list_members_as_operator")
-async def list_members_as_operator(here: AsOperator, body: MembersPage) -> Members:
+async def list_members_as_operator(scope: OperatorScope, body: MemberPageForm) -> AdminMemberList:
     """List a guild's members by ID, or search them by name."""
-    guild_id = await find_guild_id(here.world, body.guild)
+    guild_id = await find_guild_id(scope.runtime, body.guild)
     if body.query:
         search = MemberSearchQuery(query=body.query, limit=body.limit)
-        found = await _ask(here, "search_guild_members", {"guild_id": guild_id}, query=search)
-        return Members([] if body.after else found)
+        found = await _call_as_operator(
+            scope, "search_guild_members", {"guild_id": guild_id}, query=search
+        )
+        return AdminMemberList([] if body.after else found)
     query = MembersQuery(limit=body.limit, after=body.after)
-    return Members(await _ask(here, "list_guild_members", {"guild_id": guild_id}, query=query))
+    return AdminMemberList(
+        await _call_as_operator(scope, "list_guild_members", {"guild_id": guild_id}, query=query)
+    )
 
 
 @operation(name="delete_guild_as_operator")
-async def delete_guild_as_operator(here: AsOperator, body: GuildNamed) -> Done:
+async def delete_guild_as_operator(scope: OperatorScope, body: GuildSelector) -> AffectedId:
     """Delete a guild and everything in it."""
-    guild_id = await find_guild_id(here.world, body.guild)
-    await write_down(here, "delete_guild", guild_id)
-    await _ask(here, "delete_guild", {"guild_id": guild_id})
-    return Done(str(guild_id))
+    guild_id = await find_guild_id(scope.runtime, body.guild)
+    await log_operator_action(scope, "delete_guild", guild_id)
+    await _call_as_operator(scope, "delete_guild", {"guild_id": guild_id})
+    return AffectedId(str(guild_id))
 
 
 @operation(name="erase_deleted_as_operator")
-async def erase_deleted_as_operator(here: AsOperator, body: GuildNamed) -> Done:
+async def erase_deleted_as_operator(scope: OperatorScope, body: GuildSelector) -> AffectedId:
     """Erase the deleted channels, roles and messages of a guild before their time."""
-    guild_id = await find_guild_id(here.world, body.guild)
-    await write_down(here, "erase_deleted", guild_id)
-    await call(here.world, OPERATIONS["erase_deletions"], SYSTEM, {"guild_id": guild_id})
-    return Done(str(guild_id))
+    guild_id = await find_guild_id(scope.runtime, body.guild)
+    await log_operator_action(scope, "erase_deleted", guild_id)
+    await dispatch(scope.runtime, OPERATIONS["erase_deletions"], SYSTEM, {"guild_id": guild_id})
+    return AffectedId(str(guild_id))
 
 
 @operation(name="transfer_guild")
-async def transfer_guild(here: AsOperator, body: GuildGiven) -> Done:
+async def transfer_guild(scope: OperatorScope, body: MemberSelector) -> AffectedId:
     """Make a member the owner of a guild. Bots cannot own guilds."""
-    where = await _in_guild(here.world, body)
-    await write_down(here, "transfer_guild", where["guild_id"])
-    wish = GuildPatch(owner_id=where["user_id"])
-    await _ask(here, "update_guild", {"guild_id": where["guild_id"]}, wish)
-    return Done(str(where["guild_id"]))
+    params = await _resolve_member(scope.runtime, body)
+    await log_operator_action(scope, "transfer_guild", params["guild_id"])
+    form = GuildPatch(owner_id=params["user_id"])
+    await _call_as_operator(scope, "update_guild", {"guild_id": params["guild_id"]}, form)
+    return AffectedId(str(params["guild_id"]))
 
 
 # Invites
 
 
 @operation(name="list_invites_as_operator")
-async def list_invites_as_operator(here: AsOperator, body: GuildNamed) -> Invites:
+async def list_invites_as_operator(scope: OperatorScope, body: GuildSelector) -> AdminInviteList:
     """List a guild's invites and their uses."""
-    guild_id = await find_guild_id(here.world, body.guild)
-    return Invites(await _ask(here, "list_guild_invites", {"guild_id": guild_id}))
+    guild_id = await find_guild_id(scope.runtime, body.guild)
+    return AdminInviteList(
+        await _call_as_operator(scope, "list_guild_invites", {"guild_id": guild_id})
+    )
 
 
 @operation(name="create_invite")
-async def create_invite(here: AsOperator, body: InviteAdd) -> Done:
+async def create_invite(scope: OperatorScope, body: AdminInviteForm) -> AffectedId:
     """Create an invite to a channel. Return its code."""
-    await write_down(here, "create_invite", body.channel)
-    form = InviteCreate(max_age=body.max_age, max_uses=body.max_uses, unique=True)
-    made = await _ask(here, "create_channel_invite", {"channel_id": body.channel}, form)
-    return Done(made.code)
+    await log_operator_action(scope, "create_invite", body.channel)
+    form = InviteCreateForm(max_age=body.max_age, max_uses=body.max_uses, unique=True)
+    invite = await _call_as_operator(
+        scope, "create_channel_invite", {"channel_id": body.channel}, form
+    )
+    return AffectedId(invite.code)
 
 
 @operation(name="delete_invite")
-async def delete_invite(here: AsOperator, body: InviteNamed) -> Done:
+async def delete_invite(scope: OperatorScope, body: InviteSelector) -> AffectedId:
     """Revoke an invite."""
-    invite = await here.world.directory.invite(body.code)
-    await write_down(here, "delete_invite", invite.channel_id if invite else 0)
-    await _ask(here, "invite_revoke", {"code": body.code})
-    return Done(body.code)
+    invite = await scope.runtime.metadata.invite(body.code)
+    await log_operator_action(scope, "delete_invite", invite.channel_id if invite else 0)
+    await _call_as_operator(scope, "invite_revoke", {"code": body.code})
+    return AffectedId(body.code)
 
 
 # Roles
 
 
 @operation(name="list_roles_as_operator")
-async def list_roles_as_operator(here: AsOperator, body: GuildNamed) -> Roles:
+async def list_roles_as_operator(scope: OperatorScope, body: GuildSelector) -> AdminRoleList:
     """List a guild's roles."""
-    guild_id = await find_guild_id(here.world, body.guild)
-    return Roles(await _ask(here, "list_guild_roles", {"guild_id": guild_id}))
+    guild_id = await find_guild_id(scope.runtime, body.guild)
+    return AdminRoleList(await _call_as_operator(scope, "list_guild_roles", {"guild_id": guild_id}))
 
 
 @operation(name="grant_role")
-async def grant_role(here: AsOperator, body: RoleGiven) -> Done:
+async def grant_role(scope: OperatorScope, body: MemberRoleForm) -> AffectedId:
     """Give a member a role."""
-    return await _give(here, body, "grant_role", "add_guild_member_role")
+    return await _change_role(scope, body, "grant_role", "add_guild_member_role")
 
 
 @operation(name="revoke_role")
-async def revoke_role(here: AsOperator, body: RoleGiven) -> Done:
+async def revoke_role(scope: OperatorScope, body: MemberRoleForm) -> AffectedId:
     """Remove a role from a member."""
-    return await _give(here, body, "revoke_role", "delete_guild_member_role")
+    return await _change_role(scope, body, "revoke_role", "delete_guild_member_role")
 
 
-async def _give(here: AsOperator, body: RoleGiven, action: str, name: str) -> Done:
-    where = await _in_guild(here.world, body)
-    snapshot = (await here.world.home(where["guild_id"])).snapshot
+async def _change_role(
+    scope: OperatorScope, body: MemberRoleForm, action: str, name: str
+) -> AffectedId:
+    params = await _resolve_member(scope.runtime, body)
+    snapshot = (await scope.runtime.load_aggregate(params["guild_id"])).snapshot
     roles = {} if snapshot is None else snapshot.roles
-    role_id = _named(roles.values(), "role", body.role, UNKNOWN_ROLE)
-    await write_down(here, action, where["user_id"])
-    await _ask(here, name, {**where, "role_id": role_id})
-    return Done(str(role_id))
+    role_id = _resolve_name(roles.values(), "role", body.role, UNKNOWN_ROLE)
+    await log_operator_action(scope, action, params["user_id"])
+    await _call_as_operator(scope, name, {**params, "role_id": role_id})
+    return AffectedId(str(role_id))
 
 
-def _named(nouns: Iterable[Role | Emoji | Sticker], what: str, text: str, unknown: Error) -> int:
+def _resolve_name(
+    entities: Iterable[Role | Emoji | Sticker], field: str, text: str, unknown: ErrorSpec
+) -> int:
     """Return the ID of the only thing with this name or ID, or refuse."""
-    found = [each.id for each in nouns if text in (each.name, str(each.id))]
+    found = [entity.id for entity in entities if text in (entity.name, str(entity.id))]
     if not found:
-        raise Refused(unknown)
+        raise ApiError(unknown)
     if len(found) > 1:
-        said = f"Several {what}s have it: {', '.join(map(str, found))}."
-        raise invalid_form(((what,), f"{what.upper()}_AMBIGUOUS", said))
+        message = f"Several {field}s have it: {', '.join(map(str, found))}."
+        raise invalid_form(((field,), f"{field.upper()}_AMBIGUOUS", message))
     return found[0]
 
 
@@ -359,115 +385,127 @@ def _named(nouns: Iterable[Role | Emoji | Sticker], what: str, text: str, unknow
 
 
 @operation(name="list_emojis_as_operator")
-async def list_emojis_as_operator(here: AsOperator, body: GuildNamed) -> Emojis:
+async def list_emojis_as_operator(scope: OperatorScope, body: GuildSelector) -> AdminEmojiList:
     """List a guild's emojis and their creators."""
-    guild_id = await find_guild_id(here.world, body.guild)
-    return Emojis(await _ask(here, "list_guild_emojis", {"guild_id": guild_id}))
+    guild_id = await find_guild_id(scope.runtime, body.guild)
+    return AdminEmojiList(
+        await _call_as_operator(scope, "list_guild_emojis", {"guild_id": guild_id})
+    )
 
 
 @operation(name="delete_emoji")
-async def delete_emoji(here: AsOperator, body: EmojiNamed) -> Done:
-    """Delete an emoji and its picture. Messages keep its name."""
-    guild_id = await find_guild_id(here.world, body.guild)
-    snapshot = (await here.world.home(guild_id)).snapshot
+async def delete_emoji(scope: OperatorScope, body: EmojiSelector) -> AffectedId:
+    """Delete an emoji and its image. Messages keep its name."""
+    guild_id = await find_guild_id(scope.runtime, body.guild)
+    snapshot = (await scope.runtime.load_aggregate(guild_id)).snapshot
     emojis = {} if snapshot is None else snapshot.emojis
-    emoji_id = _named(emojis.values(), "emoji", body.emoji, UNKNOWN_EMOJI)
-    await write_down(here, "delete_emoji", guild_id)
-    await _ask(here, "delete_guild_emoji", {"guild_id": guild_id, "emoji_id": emoji_id})
-    return Done(str(emoji_id))
+    emoji_id = _resolve_name(emojis.values(), "emoji", body.emoji, UNKNOWN_EMOJI)
+    await log_operator_action(scope, "delete_emoji", guild_id)
+    await _call_as_operator(
+        scope, "delete_guild_emoji", {"guild_id": guild_id, "emoji_id": emoji_id}
+    )
+    return AffectedId(str(emoji_id))
 
 
 @operation(name="list_stickers_as_operator")
-async def list_stickers_as_operator(here: AsOperator, body: GuildNamed) -> Stickers:
+async def list_stickers_as_operator(scope: OperatorScope, body: GuildSelector) -> AdminStickerList:
     """List a guild's stickers and their creators."""
-    guild_id = await find_guild_id(here.world, body.guild)
-    return Stickers(await _ask(here, "list_guild_stickers", {"guild_id": guild_id}))
+    guild_id = await find_guild_id(scope.runtime, body.guild)
+    return AdminStickerList(
+        await _call_as_operator(scope, "list_guild_stickers", {"guild_id": guild_id})
+    )
 
 
 @operation(name="delete_sticker")
-async def delete_sticker(here: AsOperator, body: StickerNamed) -> Done:
-    """Delete a sticker and its picture. Messages keep its name."""
-    guild_id = await find_guild_id(here.world, body.guild)
-    snapshot = (await here.world.home(guild_id)).snapshot
+async def delete_sticker(scope: OperatorScope, body: StickerSelector) -> AffectedId:
+    """Delete a sticker and its image. Messages keep its name."""
+    guild_id = await find_guild_id(scope.runtime, body.guild)
+    snapshot = (await scope.runtime.load_aggregate(guild_id)).snapshot
     stickers = {} if snapshot is None else snapshot.stickers
-    sticker_id = _named(stickers.values(), "sticker", body.sticker, UNKNOWN_STICKER)
-    await write_down(here, "delete_sticker", guild_id)
-    await _ask(here, "delete_guild_sticker", {"guild_id": guild_id, "sticker_id": sticker_id})
-    return Done(str(sticker_id))
+    sticker_id = _resolve_name(stickers.values(), "sticker", body.sticker, UNKNOWN_STICKER)
+    await log_operator_action(scope, "delete_sticker", guild_id)
+    await _call_as_operator(
+        scope, "delete_guild_sticker", {"guild_id": guild_id, "sticker_id": sticker_id}
+    )
+    return AffectedId(str(sticker_id))
 
 
 # Bans
 
 
 @operation(name="list_bans_as_operator")
-async def list_bans_as_operator(here: AsOperator, body: GuildPage) -> Bans:
+async def list_bans_as_operator(scope: OperatorScope, body: GuildPageForm) -> AdminBanList:
     """List a guild's bans, by user ID."""
-    guild_id = await find_guild_id(here.world, body.guild)
+    guild_id = await find_guild_id(scope.runtime, body.guild)
     query = BansQuery(limit=body.limit, after=body.after)
-    return Bans(await _ask(here, "list_guild_bans", {"guild_id": guild_id}, query=query))
+    return AdminBanList(
+        await _call_as_operator(scope, "list_guild_bans", {"guild_id": guild_id}, query=query)
+    )
 
 
 @operation(name="add_ban")
-async def add_ban(here: AsOperator, body: BanAdd) -> Done:
+async def add_ban(scope: OperatorScope, body: AdminBanForm) -> AffectedId:
     """Ban a user from a guild. The user need not be a member."""
-    where = await _in_guild(here.world, body)
-    await write_down(here, "add_ban", where["user_id"])
+    params = await _resolve_member(scope.runtime, body)
+    await log_operator_action(scope, "add_ban", params["user_id"])
     form = BanPut(delete_message_seconds=body.delete_message_seconds)
-    await _ask(here, "ban_user_from_guild", where, form, reason=body.reason)
-    return Done(str(where["user_id"]))
+    await _call_as_operator(scope, "ban_user_from_guild", params, form, reason=body.reason)
+    return AffectedId(str(params["user_id"]))
 
 
 @operation(name="remove_ban")
-async def remove_ban(here: AsOperator, body: GuildGiven) -> Done:
+async def remove_ban(scope: OperatorScope, body: MemberSelector) -> AffectedId:
     """Lift a ban."""
-    where = await _in_guild(here.world, body)
-    await write_down(here, "remove_ban", where["user_id"])
-    await _ask(here, "unban_user_from_guild", where)
-    return Done(str(where["user_id"]))
+    params = await _resolve_member(scope.runtime, body)
+    await log_operator_action(scope, "remove_ban", params["user_id"])
+    await _call_as_operator(scope, "unban_user_from_guild", params)
+    return AffectedId(str(params["user_id"]))
 
 
 # Messages
 
 
 @operation(name="show_message")
-async def show_message(here: AsOperator, body: MessageNamed) -> MessageShown:
+async def show_message(scope: OperatorScope, body: MessageSelector) -> AdminMessageDetails:
     """Read one message, after recording it in the operator log."""
-    private = await _is_private(here.world, body.channel)
-    await write_down(here, "read_private_messages" if private else "read_messages", body.channel)
-    where = {"channel_id": body.channel, "message_id": body.message}
-    return MessageShown(private, await _ask(here, "get_message", where))
+    private = await _is_dm(scope.runtime, body.channel)
+    await log_operator_action(
+        scope, "read_private_messages" if private else "read_messages", body.channel
+    )
+    params = {"channel_id": body.channel, "message_id": body.message}
+    return AdminMessageDetails(private, await _call_as_operator(scope, "get_message", params))
 
 
 @operation(name="delete_message_as_operator")
-async def delete_message_as_operator(here: AsOperator, body: MessageNamed) -> Done:
+async def delete_message_as_operator(scope: OperatorScope, body: MessageSelector) -> AffectedId:
     """Delete a message of any channel, also a damaged one."""
-    await _is_private(here.world, body.channel)
-    await write_down(here, "delete_message", body.channel)
-    where = {"channel_id": body.channel, "message_id": body.message}
+    await _is_dm(scope.runtime, body.channel)
+    await log_operator_action(scope, "delete_message", body.channel)
+    params = {"channel_id": body.channel, "message_id": body.message}
     try:
-        await _ask(here, "delete_message", where)
-    except Refused as refused:
-        if refused.error is not UNKNOWN_MESSAGE:
+        await _call_as_operator(scope, "delete_message", params)
+    except ApiError as exc:
+        if exc.error is not UNKNOWN_MESSAGE:
             raise
-        await call(here.world, OPERATIONS["delete_damaged_message"], SYSTEM, where)
-    return Done(str(body.message))
+        await dispatch(scope.runtime, OPERATIONS["delete_damaged_message"], SYSTEM, params)
+    return AffectedId(str(body.message))
 
 
 @operation(name="delete_damaged_message")
-async def delete_damaged_message(here: InChannel) -> None:
+async def delete_damaged_message(scope: ChannelScope) -> None:
     """Delete a message that cannot be read; its author is unknown, so no member may do this."""
-    if here.who.kind != "system":
-        raise Refused(UNAUTHORIZED)
-    channel_id, message_id = here.channel.id, int(here.params["message_id"])
-    entry = Entry(Kind.DELETE, channel_id, message_id)
+    if scope.caller.kind != "system":
+        raise ApiError(UNAUTHORIZED)
+    channel_id, message_id = scope.channel.id, int(scope.params["message_id"])
+    entry = LogEntry(EntryKind.DELETE, channel_id, message_id)
     try:
-        await here.world.post(here.home, entry, MessageDelete(channel_id, message_id))
-    except Missing as error:
-        raise Refused(UNKNOWN_MESSAGE) from error
+        await scope.runtime.append(scope.aggregate, entry, MessageDelete(channel_id, message_id))
+    except EntryNotFoundError as error:
+        raise ApiError(UNKNOWN_MESSAGE) from error
 
 
-async def _is_private(world: World, channel_id: int) -> bool:
-    key = await world.home_of(channel_id)
+async def _is_dm(runtime: Runtime, channel_id: int) -> bool:
+    key = await runtime.aggregate_id_of(channel_id)
     if key is None:
-        raise Refused(UNKNOWN_CHANNEL)
+        raise ApiError(UNKNOWN_CHANNEL)
     return key == channel_id

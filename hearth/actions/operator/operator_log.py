@@ -7,27 +7,27 @@ from typing import Annotated
 from msgspec import Meta, Struct
 from msgspec.structs import replace
 
-from hearth.actions.messages.reading import readable
-from hearth.actions.people.emails import user_at
-from hearth.core.errors import UNKNOWN_CHANNEL, Refused
+from hearth.actions.messages.render import try_decode_message
+from hearth.actions.users.email_addresses import user_by_email
+from hearth.core.errors import UNKNOWN_CHANNEL, ApiError
 from hearth.core.ids import MAX_ID, created_ms
-from hearth.core.letters import one_line
-from hearth.core.models.messages import author_of
-from hearth.core.models.operators import NOBODY, OperatorEntry
-from hearth.core.models.users import user_object
-from hearth.core.names import normal
+from hearth.core.messages.models import display_author
+from hearth.core.notifications.email.templates import truncate_line
 from hearth.core.operations import operation
-from hearth.core.wire import Snowflake, timestamp
-from hearth.world.scopes import AsOperator, Scope
-from hearth.world.world import World
+from hearth.core.operator.models import UNKNOWN_UID, OperatorLogEntry
+from hearth.core.serialization import Snowflake, timestamp
+from hearth.core.users.models import user_object
+from hearth.core.users.usernames import normalize_username
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import OperatorScope, Scope
 
-SUMMARY_CHARACTERS = 500
+MAX_SUMMARY_LENGTH = 500
 """Maximum length of the summary of an entry."""
 
-_PERSON = re.compile(r"<@([0-9]{1,19})>")
+_USER_MENTION = re.compile(r"<@([0-9]{1,19})>")
 
 
-class MessagesAsked(Struct):
+class ReadMessagesForm(Struct):
     """The channel to read, and how many of its newest messages, or of those `before` an ID."""
 
     channel: Snowflake
@@ -35,7 +35,7 @@ class MessagesAsked(Struct):
     before: Snowflake | None = None
 
 
-class MessageRead(Struct):
+class AdminMessage(Struct):
     """A message as the operator reads it."""
 
     id: str
@@ -46,14 +46,14 @@ class MessageRead(Struct):
     """Names of the files."""
 
 
-class MessagesRead(Struct):
+class AdminMessageList(Struct):
     """A channel's newest messages, the oldest first. `private` is true for DMs and groups."""
 
     private: bool
-    messages: list[MessageRead]
+    messages: list[AdminMessage]
 
 
-class LogAsked(Struct):
+class OperatorLogForm(Struct):
     """A page of the operator log. `query` is a part of an entry, or a person's name."""
 
     limit: Annotated[int, Meta(ge=1, le=1000)] = 50
@@ -61,7 +61,7 @@ class LogAsked(Struct):
     before: Snowflake | None = None
 
 
-class LogLine(Struct):
+class OperatorLogItem(Struct):
     """An entry of the operator log. Calls in the console have a `person` and a `summary`."""
 
     timestamp: str
@@ -76,61 +76,65 @@ class LogLine(Struct):
     """The username, if the target is a person or bot."""
 
 
-class LogRead(Struct):
+class OperatorLogPage(Struct):
     """The newest entries of the operator log, newest first."""
 
-    entries: list[LogLine]
+    entries: list[OperatorLogItem]
 
 
-def person_of(here: Scope) -> int:
+def get_operator_id(scope: Scope) -> int:
     """Return the ID of the operator who calls through the console, or 0 for a command."""
-    return int(here.params.get("person_id", here.who.user_id))
+    return int(scope.params.get("person_id", scope.caller.user_id))
 
 
-async def write_down(here: Scope, action: str, target_id: int = 0, summary: str = "") -> int:
+async def log_operator_action(
+    scope: Scope, action: str, target_id: int = 0, summary: str = ""
+) -> int:
     """Record in the operator log what the caller is about to do. Return the entry's ID.
 
     If the console has recorded the call already, its entry gets the target.
     """
-    world = here.world
-    if entry := await world.directory.operator_entry(int(here.params.get("entry_id", 0))):
+    runtime = scope.runtime
+    if entry := await runtime.metadata.operator_entry(int(scope.params.get("entry_id", 0))):
         entry = replace(entry, action=action, target_id=target_id)
     else:
-        entry = OperatorEntry(
-            id=world.make_id(),
-            at_ms=world.wall_ms(),
-            uid=int(here.params.get("uid", NOBODY)),
+        entry = OperatorLogEntry(
+            id=runtime.make_id(),
+            at_ms=runtime.wall_ms(),
+            uid=int(scope.params.get("uid", UNKNOWN_UID)),
             action=action,
             target_id=target_id,
-            person_id=person_of(here),
-            summary=one_line(summary, SUMMARY_CHARACTERS),
+            person_id=get_operator_id(scope),
+            summary=truncate_line(summary, MAX_SUMMARY_LENGTH),
         )
-    await world.write([entry])
+    await runtime.write([entry])
     return entry.id
 
 
 @operation(name="read_messages")
-async def read_messages(here: AsOperator, body: MessagesAsked) -> MessagesRead:
+async def read_messages(scope: OperatorScope, body: ReadMessagesForm) -> AdminMessageList:
     """Read the messages of any channel, after recording it in the operator log."""
-    world, channel_id = here.world, body.channel
-    key = await world.home_of(channel_id)
+    runtime, channel_id = scope.runtime, body.channel
+    key = await runtime.aggregate_id_of(channel_id)
     if key is None:
-        raise Refused(UNKNOWN_CHANNEL)
+        raise ApiError(UNKNOWN_CHANNEL)
     private = key == channel_id
-    await write_down(here, "read_private_messages" if private else "read_messages", channel_id)
-    page = await world.log.page(channel_id, body.limit, before=body.before)
-    records = [readable(record) for record in page]
+    await log_operator_action(
+        scope, "read_private_messages" if private else "read_messages", channel_id
+    )
+    page = await runtime.log.page(channel_id, body.limit, before=body.before)
+    records = [try_decode_message(record) for record in page]
     messages = [message for message in reversed(records) if message is not None]
-    await world.load_users({message.author_id for message in messages})
-    return MessagesRead(
+    await runtime.load_users({message.author_id for message in messages})
+    return AdminMessageList(
         private,
         [
-            MessageRead(
+            AdminMessage(
                 str(message.id),
-                user_object(author_of(message, world.user(message.author_id))).username,
+                user_object(display_author(message, runtime.user(message.author_id))).username,
                 timestamp(created_ms(message.id)),
                 message.text,
-                [each.title or each.filename for each in message.attachments],
+                [attachment.title or attachment.filename for attachment in message.attachments],
             )
             for message in messages
         ],
@@ -138,41 +142,47 @@ async def read_messages(here: AsOperator, body: MessagesAsked) -> MessagesRead:
 
 
 @operation(name="read_operator_log")
-async def read_operator_log(here: AsOperator, body: LogAsked) -> LogRead:
+async def read_operator_log(scope: OperatorScope, body: OperatorLogForm) -> OperatorLogPage:
     """List what operators have done, newest first."""
-    world, text = here.world, body.query.strip()
-    user_id, before = await user_meant(world, text), body.before or MAX_ID
-    found = await world.directory.find_operator_entries(text, user_id, before, body.limit)
-    return LogRead(await log_lines(world, found))
+    runtime, text = scope.runtime, body.query.strip()
+    user_id, before = await resolve_user_id(runtime, text), body.before or MAX_ID
+    found = await runtime.metadata.find_operator_entries(text, user_id, before, body.limit)
+    return OperatorLogPage(await format_log_entries(runtime, found))
 
 
-async def log_lines(world: World, entries: Sequence[OperatorEntry]) -> list[LogLine]:
+async def format_log_entries(
+    runtime: Runtime, entries: Sequence[OperatorLogEntry]
+) -> list[OperatorLogItem]:
     """Return entries with the names that their people have now."""
-    ids = {int(found) for each in entries for found in _PERSON.findall(each.summary)}
-    ids |= {id for each in entries for id in (each.person_id, each.target_id)}
-    known = await world.directory.users([each for each in ids if 0 < each <= MAX_ID])
+    ids = {int(found) for entry in entries for found in _USER_MENTION.findall(entry.summary)}
+    ids |= {id for entry in entries for id in (entry.person_id, entry.target_id)}
+    known = await runtime.metadata.users([each for each in ids if 0 < each <= MAX_ID])
     names = {each.id: each.username for each in known}
     return [
-        LogLine(
-            timestamp(each.at_ms),
-            each.uid,
-            each.action,
-            str(each.target_id),
-            str(each.id),
-            names.get(each.person_id, str(each.person_id)) if each.person_id else None,
-            _PERSON.sub(lambda found: names.get(int(found[1]), found[1]), each.summary),
-            each.refused,
-            names.get(each.target_id),
+        OperatorLogItem(
+            timestamp(entry.at_ms),
+            entry.uid,
+            entry.action,
+            str(entry.target_id),
+            str(entry.id),
+            names.get(entry.person_id, str(entry.person_id)) if entry.person_id else None,
+            _USER_MENTION.sub(lambda found: names.get(int(found[1]), found[1]), entry.summary),
+            entry.refused,
+            names.get(entry.target_id),
         )
-        for each in entries
+        for entry in entries
     ]
 
 
-async def user_meant(world: World, text: str) -> int | None:
+async def resolve_user_id(runtime: Runtime, text: str) -> int | None:
     """Return the ID of the user with exactly this ID, username or confirmed address."""
     if not text or "\0" in text:
         return None
-    if text.isdecimal() and int(text) <= MAX_ID and await world.directory.users([int(text)]):
+    if text.isdecimal() and int(text) <= MAX_ID and await runtime.metadata.users([int(text)]):
         return int(text)
-    user = await (user_at(world, text) if "@" in text else world.directory.user_named(normal(text)))
+    user = await (
+        user_by_email(runtime, text)
+        if "@" in text
+        else runtime.metadata.user_by_name(normalize_username(text))
+    )
     return None if user is None else user.id

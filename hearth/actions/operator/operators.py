@@ -3,21 +3,21 @@
 from msgspec import Struct
 from msgspec.structs import replace
 
-from hearth.actions.operator.admin import UserNamed, find_user, operators_locked
-from hearth.actions.operator.alerts import settle_alerts, tell_alerts
-from hearth.actions.operator.operator_log import person_of, write_down
-from hearth.actions.operator.statistics import STATES
-from hearth.actions.people.accounts import links_made_by
-from hearth.actions.people.users import my_user
-from hearth.core.errors import ACCOUNT_DISABLED, INVALID_ACCOUNT_TYPE, Refused
-from hearth.core.events.users import UserUpdate
-from hearth.core.models.accounts import DELETED, Account
+from hearth.actions.operator.alerts import flush_alerts, publish_alerts
+from hearth.actions.operator.operator_log import get_operator_id, log_operator_action
+from hearth.actions.operator.provisioning import UserSelector, find_user, lock_operators
+from hearth.actions.operator.statistics import ACCOUNT_STATES
+from hearth.actions.users.auth.registration import links_created_by
+from hearth.actions.users.users import render_own_user
+from hearth.core.errors import ACCOUNT_DISABLED, INVALID_ACCOUNT_TYPE, ApiError
 from hearth.core.operations import OPERATIONS, SYSTEM, operation
-from hearth.world.gate import call
-from hearth.world.scopes import AsOperator, OfUser
+from hearth.core.users.auth.models import DELETED, Account
+from hearth.core.users.events import UserUpdate
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.scopes import OperatorScope, SystemUserScope
 
 
-class OperatorShown(Struct):
+class OperatorSummary(Struct):
     """An operator. `verified` says whether the person has a confirmed e-mail address."""
 
     id: str
@@ -26,13 +26,13 @@ class OperatorShown(Struct):
     verified: bool
 
 
-class OperatorsShown(Struct):
+class OperatorList(Struct):
     """All operators, by ID."""
 
-    operators: list[OperatorShown]
+    operators: list[OperatorSummary]
 
 
-class Appointment(Struct):
+class SetOperatorForm(Struct):
     """Whether a person is an operator from now on. With `keep_one`, the last operator stays."""
 
     operator: bool
@@ -40,52 +40,58 @@ class Appointment(Struct):
 
 
 @operation(name="list_operators")
-async def list_operators(here: AsOperator) -> OperatorsShown:
+async def list_operators(scope: OperatorScope) -> OperatorList:
     """List the people who can open the console and get the alerts of the server."""
-    return OperatorsShown(
+    return OperatorList(
         [
-            OperatorShown(str(each.id), each.username, STATES[each.disabled], each.verified)
-            for each in await here.world.directory.operators()
+            OperatorSummary(
+                str(each.id), each.username, ACCOUNT_STATES[each.disabled], each.verified
+            )
+            for each in await scope.runtime.metadata.operators()
         ]
     )
 
 
 @operation(name="add_operator")
-async def add_operator(here: AsOperator, body: UserNamed) -> None:
+async def add_operator(scope: OperatorScope, body: UserSelector) -> None:
     """Let a person open the console and get the alerts of the server."""
-    await _appoint(here, body, Appointment(operator=True))
+    await _request_change(scope, body, SetOperatorForm(operator=True))
 
 
 @operation(name="remove_operator")
-async def remove_operator(here: AsOperator, body: UserNamed) -> None:
+async def remove_operator(scope: OperatorScope, body: UserSelector) -> None:
     """Take the console and the alerts of the server from a person."""
-    await _appoint(here, body, Appointment(operator=False, keep_one=bool(person_of(here))))
+    await _request_change(
+        scope, body, SetOperatorForm(operator=False, keep_one=bool(get_operator_id(scope)))
+    )
 
 
-async def _appoint(here: AsOperator, body: UserNamed, wish: Appointment) -> None:
-    user = await find_user(here.world, body.user)
+async def _request_change(scope: OperatorScope, body: UserSelector, form: SetOperatorForm) -> None:
+    user = await find_user(scope.runtime, body.user)
     if user.bot:
-        raise Refused(INVALID_ACCOUNT_TYPE)
-    await write_down(here, "add_operator" if wish.operator else "remove_operator", user.id)
-    await call(here.world, OPERATIONS["set_operator"], SYSTEM, {"user_id": user.id}, wish)
+        raise ApiError(INVALID_ACCOUNT_TYPE)
+    await log_operator_action(
+        scope, "add_operator" if form.operator else "remove_operator", user.id
+    )
+    await dispatch(scope.runtime, OPERATIONS["set_operator"], SYSTEM, {"user_id": user.id}, form)
 
 
 @operation(name="set_operator", commits=True)
-async def set_operator(here: OfUser, body: Appointment) -> None:
-    """Add or remove an operator, under the lock of the person's home."""
-    world, user_id = here.world, int(here.params["user_id"])
-    account = await world.directory.account(user_id) or Account(user_id=user_id)
+async def set_operator(scope: SystemUserScope, body: SetOperatorForm) -> None:
+    """Add or remove an operator, under the lock of the person's aggregate."""
+    runtime, user_id = scope.runtime, int(scope.params["user_id"])
+    account = await runtime.metadata.account(user_id) or Account(user_id=user_id)
     if account.disabled == DELETED:
-        raise Refused(ACCOUNT_DISABLED)
-    await settle_alerts(world)
-    alerts = world.alerts
-    async with operators_locked(world, user_id, keep_one=body.keep_one):
-        void = [] if body.operator else await links_made_by(world, user_id)
-        await world.write([replace(account, operator=body.operator)], void)
-        me = await my_user(world, user_id)
-        shown = replace(me, operator=body.operator and world.settings.console)
-        here.tell([UserUpdate(user_id, shown)])
-        others = [each for each in alerts.operator_ids if each != user_id]
+        raise ApiError(ACCOUNT_DISABLED)
+    await flush_alerts(runtime)
+    alerts = runtime.alerts
+    async with lock_operators(runtime, user_id, keep_one=body.keep_one):
+        revoked = [] if body.operator else await links_created_by(runtime, user_id)
+        await runtime.write([replace(account, operator=body.operator)], revoked)
+        me = await render_own_user(runtime, user_id)
+        shown = replace(me, operator=body.operator and runtime.settings.console)
+        scope.publish([UserUpdate(user_id, shown)])
+        others = [operator_id for operator_id in alerts.operator_ids if operator_id != user_id]
         alerts.operator_ids = [*others, user_id] if body.operator else others
-        tell_alerts(world, user_id, alerts.active() if body.operator else [])
+        publish_alerts(runtime, user_id, alerts.active() if body.operator else [])
     alerts.changed.set()

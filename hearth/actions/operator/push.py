@@ -2,10 +2,10 @@
 
 from msgspec import Struct
 
-from hearth.actions.notifications.devices import send_test
-from hearth.actions.operator.admin import UserNamed, find_user
+from hearth.actions.notifications.push.devices import send_test_notification
+from hearth.actions.operator.provisioning import UserSelector, find_user
 from hearth.core.operations import operation
-from hearth.world.scopes import AsOperator
+from hearth.runtime.scopes import OperatorScope
 
 
 class DeviceReport(Struct, gc=False, kw_only=True):
@@ -25,23 +25,23 @@ class PushReport(Struct, gc=False, kw_only=True):
 
 
 @operation(name="report_push")
-async def report_push(here: AsOperator, body: UserNamed) -> PushReport:
+async def report_push(scope: OperatorScope, body: UserSelector) -> PushReport:
     """Send a test notification to each device of a person, and return the results."""
-    world = here.world
-    user = await find_user(world, body.user)
+    runtime = scope.runtime
+    user = await find_user(runtime, body.user)
     # Read before the test, which forgets devices that are gone.
-    known = {str(each.id): each for each in await world.directory.devices(user.id)}
-    results = await send_test(world, user.id)
+    known = {str(each.id): each for each in await runtime.metadata.list_devices(user.id)}
+    results = await send_test_notification(runtime, user.id)
     return PushReport(
-        contact=world.settings.push_contact,
+        contact=runtime.settings.push_contact,
         devices=[
             DeviceReport(
-                name=known[each.id].name,
-                provider=known[each.id].provider,
-                result=each.result,
-                reason=each.reason,
+                name=known[result.id].name,
+                provider=known[result.id].provider,
+                result=result.result,
+                reason=result.reason,
             )
-            for each in results
-            if each.id in known
+            for result in results
+            if result.id in known
         ],
     )

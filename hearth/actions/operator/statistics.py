@@ -9,31 +9,41 @@ from typing import Annotated
 from msgspec import Meta, Struct
 
 from hearth import __version__
-from hearth.actions.messages.reading import readable
-from hearth.actions.operator.admin import GuildNamed, UserNamed, find_guild_id, find_user
-from hearth.actions.people.emails import plain_address
-from hearth.actions.people.sessions import id_hash
-from hearth.actions.people.ways_in import ways_in
-from hearth.core.errors import UNKNOWN_GUILD, Refused
+from hearth.actions.messages.render import try_decode_message
+from hearth.actions.operator.provisioning import (
+    GuildSelector,
+    UserSelector,
+    find_guild_id,
+    find_user,
+)
+from hearth.actions.users.auth.login_methods import load_login_methods
+from hearth.actions.users.auth.sessions import session_id_hash
+from hearth.actions.users.email_addresses import decrypt_address
+from hearth.core.errors import UNKNOWN_GUILD, ApiError
 from hearth.core.ids import MAX_ID, created_ms
-from hearth.core.models.accounts import ACTIVE, DELETED, DISABLED, SUSPENDED
-from hearth.core.models.sign_in import WaysInObject
 from hearth.core.operations import operation
-from hearth.core.ports.overview import GuildLine, Totals
-from hearth.core.ports.voice import Health
-from hearth.core.wire import timestamp
-from hearth.world.scopes import AsOperator
-from hearth.world.world import World
+from hearth.core.operator.ports import GuildListRow, ServerTotals
+from hearth.core.serialization import timestamp
+from hearth.core.users.auth.login_methods import LoginMethodsObject
+from hearth.core.users.auth.models import ACTIVE, DELETED, DISABLED, SUSPENDED
+from hearth.core.voice.ports import MediaHealth
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import OperatorScope
 
-STATES = {ACTIVE: "active", DISABLED: "disabled", SUSPENDED: "suspended", DELETED: "deleted"}
+ACCOUNT_STATES = {
+    ACTIVE: "active",
+    DISABLED: "disabled",
+    SUSPENDED: "suspended",
+    DELETED: "deleted",
+}
 
-PAGE = 1000
+PAGE_SIZE = 1000
 """Messages that are measured at a time."""
 
 BLOCK_BYTES = 512
 """The unit of `st_blocks` (stat(2))."""
 
-PARTS = {
+DISK_CATEGORIES = {
     "metadata.db": "metadata",
     "metadata.db-wal": "metadata",
     "metadata.db-shm": "metadata",
@@ -48,14 +58,14 @@ PARTS = {
 """Names of the parts of the data directory; the rest is `other`."""
 
 
-class Page(Struct):
+class PageForm(Struct):
     """A part of a list: up to `limit` entries with IDs above `after`."""
 
     after: Annotated[int, Meta(ge=0, le=MAX_ID)] = 0
     limit: Annotated[int, Meta(ge=1, le=1000)] = 100
 
 
-class AccountShown(Struct):
+class AccountSummary(Struct):
     """A person or bot in a list."""
 
     id: str
@@ -64,25 +74,25 @@ class AccountShown(Struct):
     created_at: str
 
 
-class UsersShown(Struct):
+class AdminUserList(Struct):
     """People, by ID."""
 
-    users: list[AccountShown]
+    users: list[AccountSummary]
 
 
-class BotShown(AccountShown):
+class BotSummary(AccountSummary):
     """A bot in a list, with its owner."""
 
     owner: str | None
 
 
-class BotsShown(Struct):
+class AdminBotList(Struct):
     """Bots, by ID."""
 
-    bots: list[BotShown]
+    bots: list[BotSummary]
 
 
-class GuildOfUser(Struct):
+class MembershipSummary(Struct):
     """A guild of a user, and whether the user owns it."""
 
     id: str
@@ -90,7 +100,7 @@ class GuildOfUser(Struct):
     owner: bool
 
 
-class UserShown(AccountShown):
+class AccountDetails(AccountSummary):
     """A person or bot in detail. `mfa` says whether they have a second factor.
 
     `verified` says whether the person has confirmed the e-mail address.
@@ -100,15 +110,15 @@ class UserShown(AccountShown):
     bot: bool
     mfa: bool
     sessions: int
-    guilds: list[GuildOfUser]
+    guilds: list[MembershipSummary]
     bots: list[str]
     email: str | None = None
     verified: bool = False
-    ways_in: WaysInObject | None = None
+    ways_in: LoginMethodsObject | None = None
     operator: bool = False
 
 
-class SessionShown(Struct):
+class SessionSummary(Struct):
     """A session. The token cannot be derived from `id`."""
 
     id: str
@@ -118,13 +128,13 @@ class SessionShown(Struct):
     last_used_at: str
 
 
-class SessionsShown(Struct):
+class AdminSessionList(Struct):
     """A user's tokens, the oldest first."""
 
-    sessions: list[SessionShown]
+    sessions: list[SessionSummary]
 
 
-class GuildShown(Struct):
+class GuildSummary(Struct):
     """A guild in a list. `file_bytes` counts a shared file once for each message that has it."""
 
     id: str
@@ -137,13 +147,13 @@ class GuildShown(Struct):
     created_at: str
 
 
-class GuildsShown(Struct):
+class AdminGuildList(Struct):
     """Guilds, by ID."""
 
-    guilds: list[GuildShown]
+    guilds: list[GuildSummary]
 
 
-class ChannelShown(Struct):
+class ChannelSummary(Struct):
     """A channel of a guild."""
 
     id: str
@@ -151,16 +161,16 @@ class ChannelShown(Struct):
     type: int
 
 
-class GuildDetails(GuildShown):
+class GuildDetails(GuildSummary):
     """A guild with its owner's name, channels and features."""
 
     owner: str
     roles: int
     features: list[str]
-    channel_list: list[ChannelShown]
+    channel_list: list[ChannelSummary]
 
 
-class Usage(Struct):
+class GuildUsage(Struct):
     """The size of a guild's messages, as they are stored, and of their files."""
 
     id: str
@@ -179,228 +189,232 @@ class SearchStats(Struct):
     built: bool
 
 
-class Damage(Struct):
+class CorruptionCounts(Struct):
     """The number of damaged files, and of messages found damaged since the server started."""
 
     files: int
     messages: int
 
 
-class Stats(Struct):
+class ServerStats(Struct):
     """Statistics of the server.
 
     `disk` has the bytes of each store, `voice` each process that carries media.
     """
 
     version: str
-    totals: Totals
+    totals: ServerTotals
     messages: int
     search: SearchStats | None
     disk: dict[str, int]
     disk_free: int
-    voice: list[Health]
-    damage: Damage
+    voice: list[MediaHealth]
+    damage: CorruptionCounts
 
 
 @operation(name="list_users")
-async def list_users(here: AsOperator, body: Page) -> UsersShown:
+async def list_users(scope: OperatorScope, body: PageForm) -> AdminUserList:
     """List people, by ID."""
-    found = await here.world.directory.accounts_after(body.after, body.limit, bots=False)
-    return UsersShown(
-        [AccountShown(str(each.id), each.username, STATES[each.disabled], _age(each.id))
+    found = await scope.runtime.metadata.accounts_after(body.after, body.limit, bots=False)
+    return AdminUserList(
+        [AccountSummary(str(each.id), each.username, ACCOUNT_STATES[each.disabled], _created_at(each.id))
          for each in found]
     )  # fmt: skip
 
 
 @operation(name="list_bots")
-async def list_bots(here: AsOperator, body: Page) -> BotsShown:
+async def list_bots(scope: OperatorScope, body: PageForm) -> AdminBotList:
     """List bots and their owners, by ID."""
-    world = here.world
-    shown: list[BotShown] = []
-    for each in await world.directory.accounts_after(body.after, body.limit, bots=True):
-        owner = await _owner(world, each.id)
-        state = STATES[each.disabled]
-        shown.append(BotShown(str(each.id), each.username, state, _age(each.id), owner))
-    return BotsShown(shown)
+    runtime = scope.runtime
+    bots: list[BotSummary] = []
+    for each in await runtime.metadata.accounts_after(body.after, body.limit, bots=True):
+        owner = await _get_owner_name(runtime, each.id)
+        state = ACCOUNT_STATES[each.disabled]
+        bots.append(BotSummary(str(each.id), each.username, state, _created_at(each.id), owner))
+    return AdminBotList(bots)
 
 
 @operation(name="show_account")
-async def show_account(here: AsOperator, body: UserNamed) -> UserShown:
+async def show_account(scope: OperatorScope, body: UserSelector) -> AccountDetails:
     """Show a person or bot with their guilds and number of sessions."""
-    world = here.world
-    directory = world.directory
-    user = await find_user(world, body.user)
-    account = await directory.account(user.id)
-    address = await directory.mail_address(user.id)
-    bots = [each.bot_id for each in await directory.applications_of(user.id)]
-    await world.load_users(bots)
-    guilds: list[GuildOfUser] = []
-    for guild_id in await directory.guilds_of(user.id):
-        snapshot = (await world.home(guild_id)).snapshot
+    runtime = scope.runtime
+    metadata = runtime.metadata
+    user = await find_user(runtime, body.user)
+    account = await metadata.account(user.id)
+    address = await metadata.get_email_address(user.id)
+    bots = [each.bot_id for each in await metadata.owned_applications(user.id)]
+    await runtime.load_users(bots)
+    guilds: list[MembershipSummary] = []
+    for guild_id in await metadata.user_guild_ids(user.id):
+        snapshot = (await runtime.load_aggregate(guild_id)).snapshot
         if snapshot is not None and snapshot.guild is not None:
             guild = snapshot.guild
-            guilds.append(GuildOfUser(str(guild_id), guild.name, guild.owner_id == user.id))
-    return UserShown(
+            guilds.append(MembershipSummary(str(guild_id), guild.name, guild.owner_id == user.id))
+    return AccountDetails(
         id=str(user.id),
         username=user.username,
-        state=STATES[ACTIVE if account is None else account.disabled],
-        created_at=_age(user.id),
+        state=ACCOUNT_STATES[ACTIVE if account is None else account.disabled],
+        created_at=_created_at(user.id),
         global_name=user.global_name,
         bot=user.bot,
-        mfa=await directory.second_factor(user.id) is not None,
-        sessions=len(await directory.tokens_of(user.id)),
+        mfa=await metadata.second_factor(user.id) is not None,
+        sessions=len(await metadata.user_tokens(user.id)),
         guilds=guilds,
-        bots=[world.user(each).username for each in bots],
-        email=plain_address(world, address),
+        bots=[runtime.user(bot).username for bot in bots],
+        email=decrypt_address(runtime, address),
         verified=address is not None and address.verified_at_ms is not None,
-        ways_in=None if user.bot else await ways_in(world, user.id),
+        ways_in=None if user.bot else await load_login_methods(runtime, user.id),
         operator=account is not None and account.operator,
     )
 
 
 @operation(name="list_sessions")
-async def list_sessions(here: AsOperator, body: UserNamed) -> SessionsShown:
+async def list_sessions(scope: OperatorScope, body: UserSelector) -> AdminSessionList:
     """List the sessions of a person or bot."""
-    world = here.world
-    user = await find_user(world, body.user)
-    uses = await world.directory.token_uses(user.id)
-    now = world.wall_ms()
-    return SessionsShown(
+    runtime = scope.runtime
+    user = await find_user(runtime, body.user)
+    uses = await runtime.metadata.token_uses(user.id)
+    now = runtime.wall_ms()
+    return AdminSessionList(
         [
-            SessionShown(
-                id_hash(each.hash),
+            SessionSummary(
+                session_id_hash(each.hash),
                 each.os,
                 each.platform,
                 timestamp(each.created_at_ms),
                 timestamp(
                     now
-                    if each.hash in world.tokens.used
+                    if each.hash in runtime.tokens.used
                     else uses.get(each.hash, each.created_at_ms)
                 ),
             )
-            for each in await world.directory.tokens_of(user.id)
+            for each in await runtime.metadata.user_tokens(user.id)
         ]
     )
 
 
 @operation(name="list_guilds")
-async def list_guilds(here: AsOperator, body: Page) -> GuildsShown:
+async def list_guilds(scope: OperatorScope, body: PageForm) -> AdminGuildList:
     """List guilds, by ID."""
-    found = await here.world.directory.guilds_after(body.after, body.limit)
-    return GuildsShown([guild_shown(each) for each in found])
+    found = await scope.runtime.metadata.guilds_after(body.after, body.limit)
+    return AdminGuildList([summarize_guild(each) for each in found])
 
 
 @operation(name="show_guild")
-async def show_guild(here: AsOperator, body: GuildNamed) -> GuildDetails:
+async def show_guild(scope: OperatorScope, body: GuildSelector) -> GuildDetails:
     """Show a guild with its owner and channels."""
-    world = here.world
-    line = await _line(world, body.guild)
-    snapshot = (await world.home(line.id)).snapshot
+    runtime = scope.runtime
+    row = await _get_guild_row(runtime, body.guild)
+    snapshot = (await runtime.load_aggregate(row.id)).snapshot
     if snapshot is None or snapshot.guild is None:
-        raise Refused(UNKNOWN_GUILD)
-    await world.load_users([line.owner_id])
+        raise ApiError(UNKNOWN_GUILD)
+    await runtime.load_users([row.owner_id])
     channels = sorted(snapshot.channels.values(), key=lambda each: (each.position, each.id))
-    brief = guild_shown(line)
+    summary = summarize_guild(row)
     return GuildDetails(
-        **{name: getattr(brief, name) for name in GuildShown.__struct_fields__},
-        owner=world.user(line.owner_id).username,
+        **{name: getattr(summary, name) for name in GuildSummary.__struct_fields__},
+        owner=runtime.user(row.owner_id).username,
         roles=len(snapshot.roles),
         features=list(snapshot.guild.features),
-        channel_list=[ChannelShown(str(each.id), each.name, each.type) for each in channels],
+        channel_list=[
+            ChannelSummary(str(channel.id), channel.name, channel.type) for channel in channels
+        ],
     )
 
 
 @operation(name="measure_guild")
-async def measure_guild(here: AsOperator, body: GuildNamed) -> Usage:
+async def measure_guild(scope: OperatorScope, body: GuildSelector) -> GuildUsage:
     """Measure a guild's messages and files. Reads every message, beside everything else."""
-    world = here.world
-    line = await _line(world, body.guild)
-    snapshot = (await world.home(line.id)).snapshot
+    runtime = scope.runtime
+    row = await _get_guild_row(runtime, body.guild)
+    snapshot = (await runtime.load_aggregate(row.id)).snapshot
     count = size = 0
-    thread_ids = await world.directory.thread_ids(line.id)
+    thread_ids = await runtime.metadata.thread_ids(row.id)
     for channel_id in [] if snapshot is None else [*snapshot.channels, *thread_ids]:
-        last = world.log.last_id(channel_id)
+        last = runtime.log.last_id(channel_id)
         before = None if last is None else last + 1
         while before is not None:
-            page = await world.log.page(channel_id, PAGE, before=before)
-            more, before = await asyncio.to_thread(_measure, page)
+            page = await runtime.log.page(channel_id, PAGE_SIZE, before=before)
+            more, before = await asyncio.to_thread(_measure_page, page)
             count, size = count + len(page), size + more
-    return Usage(str(line.id), line.name, count, size, line.files, line.file_bytes)
+    return GuildUsage(str(row.id), row.name, count, size, row.files, row.file_bytes)
 
 
 @operation(name="show_stats")
-async def show_stats(here: AsOperator) -> Stats:
+async def show_stats(scope: OperatorScope) -> ServerStats:
     """Return the statistics of the server."""
-    world = here.world
+    runtime = scope.runtime
     index = None
-    if world.search is not None:
+    if runtime.search.index is not None:
         index = SearchStats(
-            documents=await world.search.count(),
-            behind_s=round(world.indexing.behind_s(world.clock.now()), 3),
-            built=(await world.search.progress()).built,
+            documents=await runtime.search.index.count(),
+            behind_s=round(runtime.search.lag_s(runtime.clock.now()), 3),
+            built=(await runtime.search.index.progress()).built,
         )
     disk, free = (
         ({}, 0)
-        if world.settings.data is None
-        else await asyncio.to_thread(_disk, world.settings.data)
+        if runtime.settings.data is None
+        else await asyncio.to_thread(_measure_disk, runtime.settings.data)
     )
-    totals, voice = await world.directory.totals(), list(world.voice_health())
-    damage = Damage(len(world.blobs.damaged()), len(world.log.damaged()))
-    return Stats(__version__, totals, world.log.count(), index, disk, free, voice, damage)
+    totals, voice = await runtime.metadata.totals(), list(runtime.voice.health())
+    damage = CorruptionCounts(len(runtime.blobs.damaged()), len(runtime.log.damaged()))
+    return ServerStats(__version__, totals, runtime.log.count(), index, disk, free, voice, damage)
 
 
-def _age(id: int) -> str:
+def _created_at(id: int) -> str:
     return timestamp(created_ms(id))
 
 
-async def _owner(world: World, bot_id: int) -> str | None:
-    application = await world.directory.application_of(bot_id)
+async def _get_owner_name(runtime: Runtime, bot_id: int) -> str | None:
+    application = await runtime.metadata.bot_application(bot_id)
     if application is None:
         return None
-    await world.load_users([application.owner_id])
-    return world.user(application.owner_id).username
+    await runtime.load_users([application.owner_id])
+    return runtime.user(application.owner_id).username
 
 
-def guild_shown(line: GuildLine) -> GuildShown:
+def summarize_guild(row: GuildListRow) -> GuildSummary:
     """Return a guild as lists show it."""
-    return GuildShown(
-        str(line.id),
-        line.name,
-        str(line.owner_id),
-        line.members,
-        line.channels,
-        line.files,
-        line.file_bytes,
-        _age(line.id),
+    return GuildSummary(
+        str(row.id),
+        row.name,
+        str(row.owner_id),
+        row.members,
+        row.channels,
+        row.files,
+        row.file_bytes,
+        _created_at(row.id),
     )
 
 
-async def _line(world: World, text: str) -> GuildLine:
-    guild_id = await find_guild_id(world, text)
-    found = await world.directory.guilds_after(guild_id - 1, 1)
+async def _get_guild_row(runtime: Runtime, text: str) -> GuildListRow:
+    guild_id = await find_guild_id(runtime, text)
+    found = await runtime.metadata.guilds_after(guild_id - 1, 1)
     if not found or found[0].id != guild_id:
-        raise Refused(UNKNOWN_GUILD)
+        raise ApiError(UNKNOWN_GUILD)
     return found[0]
 
 
-def _measure(page: Sequence[bytes]) -> tuple[int, int | None]:
+def _measure_page(page: Sequence[bytes]) -> tuple[int, int | None]:
     """Return the size of a page's records, and the ID before which the next page ends."""
     size = sum(map(len, page))
-    if len(page) < PAGE:
+    if len(page) < PAGE_SIZE:
         return size, None
     # The newest record is first. Damaged ones have no ID, so the next page can contain them again.
-    known = (message for each in reversed(page) if (message := readable(each)) is not None)
+    known = (
+        message for each in reversed(page) if (message := try_decode_message(each)) is not None
+    )
     last = next(known, None)
     return size, None if last is None else last.id
 
 
-def _disk(data: Path) -> tuple[dict[str, int], int]:
+def _measure_disk(data: Path) -> tuple[dict[str, int], int]:
     """Return the disk space of each part of the data directory, and the free space."""
-    sizes = dict.fromkeys([*dict.fromkeys(PARTS.values()), "other"], 0)
+    sizes = dict.fromkeys([*dict.fromkeys(DISK_CATEGORIES.values()), "other"], 0)
     for folder, _, names in os.walk(data):
         inside = Path(folder).relative_to(data)
         for name in names:
-            part = PARTS.get((inside / name).parts[0], "other")
+            part = DISK_CATEGORIES.get((inside / name).parts[0], "other")
             try:
                 sizes[part] += os.lstat(os.path.join(folder, name)).st_blocks * BLOCK_BYTES
             except FileNotFoundError:

@@ -1,1 +1,1 @@
-"""Threads: starting, changing and listing them, and their members."""
+"""Operations on threads and forum posts."""

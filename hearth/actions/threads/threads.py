@@ -1,41 +1,53 @@
 """Starts threads, from a message or without one (Discord reference, "Channel resource")."""
 
 from hearth.actions.messages.automod import screen_title
-from hearth.actions.messages.in_threads import can_join
-from hearth.actions.messages.reading import load_named, message_of, referenced_by
-from hearth.actions.threads.changes import mark_message
-from hearth.actions.threads.posts import compose_post, open_post
-from hearth.actions.threads.starting import new_thread, require_turn, shown_started, start_thread
+from hearth.actions.messages.render import (
+    get_referenced_message,
+    load_message_users,
+    require_message,
+)
+from hearth.actions.messages.thread_activity import eligible_thread_members
+from hearth.actions.threads.forum_posts import compose_post, publish_post
+from hearth.actions.threads.start import (
+    check_thread_slow_mode,
+    new_thread,
+    render_new_thread,
+    start_thread,
+)
+from hearth.actions.threads.update import set_thread_flag
 from hearth.core.errors import (
     SYSTEM_MESSAGE,
     THREAD_EXISTS,
     WRONG_CHANNEL_TYPE,
-    Refused,
+    ApiError,
     invalid_form,
 )
-from hearth.core.events.messages import MessageCreate
-from hearth.core.limits import Rate
-from hearth.core.models.channels import FORUMS, Channel, ChannelType
-from hearth.core.models.messages import WRITTEN, Message, MessageFlag, MessageReference, MessageType
-from hearth.core.models.posts import PostObject, ThreadOrPostBody
-from hearth.core.models.threads import (
-    ThreadFromMessage,
-    ThreadObject,
+from hearth.core.guilds.channels import FORUM_TYPES, Channel, ChannelType
+from hearth.core.messages.events import MessageCreate
+from hearth.core.messages.log import EntryKind, LogEntry
+from hearth.core.messages.models import (
+    USER_MESSAGE_TYPES,
+    Message,
+    MessageFlag,
+    MessageReference,
+    MessageType,
 )
+from hearth.core.messages.record import encode_record
 from hearth.core.operations import operation
 from hearth.core.permissions import P
-from hearth.core.ports.message_log import Entry, Kind
-from hearth.core.record import encode
-from hearth.world.rollback import best_effort
-from hearth.world.scopes import InChannel, InMessages
+from hearth.core.rate_limits import Rate
+from hearth.core.threads.forum_posts import PostObject, ThreadOrPostBody
+from hearth.core.threads.models import ThreadFromMessage, ThreadObject
+from hearth.runtime.rollback import best_effort
+from hearth.runtime.scopes import ChannelScope, MessageScope
 
-RATE = Rate(50, per=299)
+CREATE_RATE = Rate(50, per=299)
 """Maximum threads that one caller starts in a channel."""
 
-IN_SIGHT = 5
+RECENT_MESSAGE_COUNT = 5
 """Messages at the end of a channel whose threads need no system message to be noticed."""
 
-_PUBLIC: dict[int, ChannelType] = {
+_PUBLIC_THREAD_TYPES: dict[int, ChannelType] = {
     ChannelType.GUILD_TEXT: ChannelType.PUBLIC_THREAD,
     ChannelType.GUILD_ANNOUNCEMENT: ChannelType.ANNOUNCEMENT_THREAD,
 }
@@ -45,107 +57,112 @@ _PUBLIC: dict[int, ChannelType] = {
 @operation(
     "POST",
     "/channels/{channel_id}/threads",
-    rate=RATE,
+    rate=CREATE_RATE,
     commits=True,
     status=201,
     files=P.ATTACH_FILES,
 )
-async def create_thread(here: InMessages, body: ThreadOrPostBody) -> ThreadObject | PostObject:
+async def create_thread(scope: MessageScope, body: ThreadOrPostBody) -> ThreadObject | PostObject:
     """Start a thread, private unless `type` says otherwise. In a forum, create a post."""
-    if here.channel.type in FORUMS:
-        return await open_post(here, await compose_post(here, body))
-    if body.message is not None or here.uploads:
+    if scope.channel.type in FORUM_TYPES:
+        return await publish_post(scope, await compose_post(scope, body))
+    if body.message is not None or scope.uploads:
         text = "Only a post in a forum begins with a message. Send it into the new thread."
         raise invalid_form((("message",), "THREAD_MESSAGE_NOT_ALLOWED", text))
-    kind = _type_for(here, body.type)
+    kind = _resolve_thread_type(scope, body.type)
     private = kind == ChannelType.PRIVATE_THREAD
-    here.require(P.CREATE_PRIVATE_THREADS if private else P.CREATE_PUBLIC_THREADS)
+    scope.require(P.CREATE_PRIVATE_THREADS if private else P.CREATE_PUBLIC_THREADS)
     invitable = not private or body.invitable is not False
-    thread = new_thread(here, here.world.make_id(), kind, body, invitable=invitable)
-    require_turn(here)
+    thread = new_thread(scope, scope.runtime.make_id(), kind, body, invitable=invitable)
+    check_thread_slow_mode(scope)
     if not private:
-        here.world.require_log_room()
-    await screen_title(here, thread)
-    await start_thread(here, thread)
+        scope.runtime.require_log_space()
+    await screen_title(scope, thread)
+    await start_thread(scope, thread)
     if not private:
-        await _announce(here, thread, thread.id)
-    return shown_started(here, thread)
+        await _announce(scope, thread, thread.id)
+    return render_new_thread(scope, thread)
 
 
 @operation(
     "POST",
     "/channels/{channel_id}/messages/{message_id}/threads",
     needs=P.CREATE_PUBLIC_THREADS | P.READ_MESSAGE_HISTORY,
-    rate=RATE,
+    rate=CREATE_RATE,
     commits=True,
     status=201,
 )
 async def create_thread_from_message(
-    here: InMessages, message_id: int, body: ThreadFromMessage
+    scope: MessageScope, message_id: int, body: ThreadFromMessage
 ) -> ThreadObject:
     """Start a public thread from a message. The thread gets its ID, and its author joins."""
-    world, parent = here.world, here.channel
-    kind = _type_for(here, ChannelType.PUBLIC_THREAD)
-    source = message_of(here, message_id)
-    if source.type not in WRITTEN:
-        raise Refused(SYSTEM_MESSAGE)
+    runtime, parent = scope.runtime, scope.channel
+    kind = _resolve_thread_type(scope, ChannelType.PUBLIC_THREAD)
+    source = require_message(scope, message_id)
+    if source.type not in USER_MESSAGE_TYPES:
+        raise ApiError(SYSTEM_MESSAGE)
     # The messages of an earlier thread with this ID may still be waiting for their deletion.
-    if await world.directory.home_of(message_id) or world.log.last_id(message_id):
-        raise Refused(THREAD_EXISTS)
-    await load_named(world, [source])
-    thread = new_thread(here, message_id, kind, body)
-    authors = await world.ties.not_blocking(
-        here.who.user_id, can_join(here.snapshot, thread, [source.author_id])
+    if await runtime.metadata.aggregate_id_of(message_id) or runtime.log.last_id(message_id):
+        raise ApiError(THREAD_EXISTS)
+    await load_message_users(runtime, [source])
+    thread = new_thread(scope, message_id, kind, body)
+    authors = await runtime.relationships.not_blocking(
+        scope.caller.user_id, eligible_thread_members(scope.snapshot, thread, [source.author_id])
     )
     starter = Message(
-        id=world.make_id(),
+        id=runtime.make_id(),
         channel_id=thread.id,
-        author_id=here.who.user_id,
+        author_id=scope.caller.user_id,
         type=MessageType.THREAD_STARTER_MESSAGE,
         content="",
         reference=MessageReference(parent.id, message_id, parent.guild_id),
     )
-    require_turn(here)
-    world.require_log_room()
-    await screen_title(here, thread)
-    await start_thread(here, thread, starter_id=starter.id, user_ids=authors)
-    await _post(here, starter)
+    check_thread_slow_mode(scope)
+    runtime.require_log_space()
+    await screen_title(scope, thread)
+    await start_thread(scope, thread, starter_id=starter.id, user_ids=authors)
+    await _post(scope, starter)
     with best_effort("thread flag"):
-        await mark_message(here, parent.id, message_id, has_thread=True)
-    if await world.log.count_after(parent.id, message_id, IN_SIGHT) >= IN_SIGHT:
-        await _announce(here, thread, world.make_id())
-    return shown_started(here, thread)
+        await set_thread_flag(scope, parent.id, message_id, has_thread=True)
+    if (
+        await runtime.log.count_after(parent.id, message_id, RECENT_MESSAGE_COUNT)
+        >= RECENT_MESSAGE_COUNT
+    ):
+        await _announce(scope, thread, runtime.make_id())
+    return render_new_thread(scope, thread)
 
 
-def _type_for(here: InChannel, wanted: int | None) -> ChannelType:
+def _resolve_thread_type(scope: ChannelScope, requested: int | None) -> ChannelType:
     """Return the type of a new thread in this channel. Libraries ask for 11 in both kinds."""
-    public = _PUBLIC.get(here.channel.type)
+    public = _PUBLIC_THREAD_TYPES.get(scope.channel.type)
     if public is None:
-        raise Refused(WRONG_CHANNEL_TYPE)
+        raise ApiError(WRONG_CHANNEL_TYPE)
     in_text = public == ChannelType.PUBLIC_THREAD
-    if wanted in (public, ChannelType.PUBLIC_THREAD) or (wanted is None and not in_text):
+    if requested in (public, ChannelType.PUBLIC_THREAD) or (requested is None and not in_text):
         return public
-    if in_text and wanted in (None, ChannelType.PRIVATE_THREAD):
+    if in_text and requested in (None, ChannelType.PRIVATE_THREAD):
         return ChannelType.PRIVATE_THREAD
     text = f"Value must be one of {'{11, 12}' if in_text else '{10}'} in this channel."
     raise invalid_form((("type",), "BASE_TYPE_CHOICES", text))
 
 
-async def _announce(here: InChannel, thread: Channel, message_id: int) -> None:
+async def _announce(scope: ChannelScope, thread: Channel, message_id: int) -> None:
     """Write "started a thread" into the channel. With the thread's ID, it carries the thread."""
     notice = Message(
         id=message_id,
-        channel_id=here.channel.id,
-        author_id=here.who.user_id,
+        channel_id=scope.channel.id,
+        author_id=scope.caller.user_id,
         type=MessageType.THREAD_CREATED,
         content=thread.name,
         flags=MessageFlag.HAS_THREAD if message_id == thread.id else 0,
         reference=MessageReference(thread.id, 0, thread.guild_id),
     )
     with best_effort("system message"):
-        await _post(here, notice)
+        await _post(scope, notice)
 
 
-async def _post(here: InChannel, message: Message) -> None:
-    entry = Entry(Kind.CREATE, message.channel_id, message.id, encode(message))
-    await here.world.post(here.home, entry, MessageCreate(message, referenced_by(here, message)))
+async def _post(scope: ChannelScope, message: Message) -> None:
+    entry = LogEntry(EntryKind.CREATE, message.channel_id, message.id, encode_record(message))
+    await scope.runtime.append(
+        scope.aggregate, entry, MessageCreate(message, get_referenced_message(scope, message))
+    )

@@ -1,1 +1,1 @@
-"""Operations on voice channels, calls and stages."""
+"""Operations on voice channels, DM calls, stages and the soundboard."""

@@ -7,25 +7,25 @@ from typing import Any
 from msgspec import Struct
 from msgspec.structs import replace
 
-from hearth.actions.messages.private import others_of
-from hearth.actions.messages.reach import require_reachable
+from hearth.actions.messages.dm_access import require_dm_access
+from hearth.actions.messages.dms import other_recipient_ids
 from hearth.actions.messages.system_messages import write_system_message
-from hearth.actions.voice.seats import InHome
-from hearth.actions.voice.voice import join
-from hearth.core.errors import USERS_ONLY, WRONG_CHANNEL_TYPE, Refused
-from hearth.core.events.private import PrivateChannelCreate
-from hearth.core.events.voice import CallCreate, CallUpdate
-from hearth.core.limits import Rate
-from hearth.core.models.messages import CallRecord, MessageType
-from hearth.core.models.private import pair_of
-from hearth.core.models.voice import Call, CallPatch, Ring, Ringable, UpdateVoiceState
+from hearth.actions.voice.participants import SystemAggregateScope
+from hearth.actions.voice.states import join_channel
+from hearth.core.errors import USERS_ONLY, WRONG_CHANNEL_TYPE, ApiError
+from hearth.core.messages.dms.events import DmChannelCreate
+from hearth.core.messages.dms.models import dm_pair_key
+from hearth.core.messages.models import CallRecord, MessageType
 from hearth.core.operations import OPERATIONS, SYSTEM, operation
-from hearth.core.voice import CALLED
-from hearth.core.wire import Snowflake
-from hearth.world.gate import call
-from hearth.world.scopes import InChannel
-from hearth.world.voicing import change
-from hearth.world.world import World
+from hearth.core.rate_limits import Rate
+from hearth.core.serialization import Snowflake
+from hearth.core.voice.events import CallCreate, CallUpdate
+from hearth.core.voice.models import Call, CallPatch, Ring, Ringable, UpdateVoiceState
+from hearth.core.voice.permissions import CALL_CHANNEL_TYPES
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import ChannelScope
+from hearth.runtime.voice import apply_voice_changes
 
 
 class CallConnect(Struct, kw_only=True):
@@ -34,145 +34,157 @@ class CallConnect(Struct, kw_only=True):
     channel_id: Snowflake
 
 
-RING_S = 30.0
+RING_TIMEOUT_S = 30.0
 """How long people are called before ringing stops."""
 
 
-class Rung(Struct):
+class RingingUsers(Struct):
     """People who are called, and the message of their call."""
 
     message_id: int
     user_ids: list[int]
 
 
-def _private(here: InChannel) -> None:
+def _require_dm(scope: ChannelScope) -> None:
     """Refuse the call unless a person asks in a private channel."""
-    if here.channel.type not in CALLED:
-        raise Refused(WRONG_CHANNEL_TYPE)
-    if here.who.kind != "user":
-        raise Refused(USERS_ONLY)
+    if scope.channel.type not in CALL_CHANNEL_TYPES:
+        raise ApiError(WRONG_CHANNEL_TYPE)
+    if scope.caller.kind != "user":
+        raise ApiError(USERS_ONLY)
 
 
 @operation(name="request_call_state", rate=Rate(60, per=60), commits=True)
-async def request_call_state(here: InChannel, body: UpdateVoiceState) -> None:
+async def request_call_state(scope: ChannelScope, body: UpdateVoiceState) -> None:
     """Join the call of a private channel, or change your own flags there.
 
     The first person starts the call. In a DM, the same rules hold as for messages. (Opcode 4
     without a guild.)
     """
-    _private(here)
-    before = here.snapshot.voice_states.get(here.who.user_id)
+    _require_dm(scope)
+    before = scope.snapshot.voice_states.get(scope.caller.user_id)
     if before is None:
-        await require_reachable(here)
-    if here.channel.id not in here.snapshot.calls:
-        await _begin(here)
-    join(here, before, here.channel.id, body)
+        await require_dm_access(scope)
+    if scope.channel.id not in scope.snapshot.calls:
+        await _start_call(scope)
+    join_channel(scope, before, scope.channel.id, body)
 
 
-async def _begin(here: InChannel) -> None:
+async def _start_call(scope: ChannelScope) -> None:
     """Write the message of a new call, and show the channel in everyone's list."""
-    here.world.require_log_room()
-    shut = [each for each in here.snapshot.recipients.values() if not each.open]
-    if shut:
-        told = [
-            PrivateChannelCreate(here.channel, each.user_id, others_of(here, each.user_id))
-            for each in shut
+    scope.runtime.require_log_space()
+    closed = [recipient for recipient in scope.snapshot.recipients.values() if not recipient.open]
+    if closed:
+        events = [
+            DmChannelCreate(scope.channel, each.user_id, other_recipient_ids(scope, each.user_id))
+            for each in closed
         ]
-        await here.commit(save=[replace(each, open=True) for each in shut], tell=told)
-    record = CallRecord(participants=(here.who.user_id,))
-    message_id = await write_system_message(here, MessageType.CALL, call=record)
-    made = Call(channel_id=here.channel.id, message_id=message_id)
-    here.tell([CallCreate(made)], save=[made])
+        await scope.commit(save=[replace(each, open=True) for each in closed], events=events)
+    record = CallRecord(participants=(scope.caller.user_id,))
+    message_id = await write_system_message(scope, MessageType.CALL, call=record)
+    dm_call = Call(channel_id=scope.channel.id, message_id=message_id)
+    scope.publish([CallCreate(dm_call)], save=[dm_call])
 
 
 @operation(name="request_call_connect", op=13, rate=Rate(60, per=60))
-async def request_call_connect(here: InChannel, body: CallConnect) -> Any:
+async def request_call_connect(scope: ChannelScope, body: CallConnect) -> Any:
     """Return the call of a private channel like CALL_CREATE, if there is one."""
-    _private(here)
-    made = here.snapshot.calls.get(here.channel.id)
-    return None if made is None else CallCreate(made).data(here.home)
+    _require_dm(scope)
+    dm_call = scope.snapshot.calls.get(scope.channel.id)
+    return None if dm_call is None else CallCreate(dm_call).data(scope.aggregate)
 
 
 @operation("GET", "/channels/{channel_id}/call")
-async def get_call(here: InChannel) -> Ringable:
+async def get_call(scope: ChannelScope) -> Ringable:
     """Return whether you may ring others in a private channel."""
-    _private(here)
+    _require_dm(scope)
     try:
-        await require_reachable(here)
-    except Refused:
+        await require_dm_access(scope)
+    except ApiError:
         return Ringable(ringable=False)
     return Ringable(ringable=True)
 
 
 @operation("PATCH", "/channels/{channel_id}/call")
-async def update_call(here: InChannel, body: CallPatch) -> None:
+async def update_call(scope: ChannelScope, body: CallPatch) -> None:
     """Ask for another voice region. Nothing changes: the server places calls by itself."""
-    _private(here)
+    _require_dm(scope)
 
 
 @operation("POST", "/channels/{channel_id}/call/ring", rate=Rate(10, per=10), commits=True)
-async def ring_call(here: InChannel, body: Ring) -> None:
+async def ring_call(scope: ChannelScope, body: Ring) -> None:
     """Ring people who are not in the call yet, or everyone. Without a call, nothing happens."""
-    _private(here)
-    made = here.snapshot.calls.get(here.channel.id)
-    if made is None:
+    _require_dm(scope)
+    dm_call = scope.snapshot.calls.get(scope.channel.id)
+    if dm_call is None:
         return
-    await require_reachable(here)
-    wanted = others_of(here, here.who.user_id)
+    await require_dm_access(scope)
+    user_ids = other_recipient_ids(scope, scope.caller.user_id)
     if body.recipients is not None:
-        wanted = tuple(i for i in wanted if i in body.recipients)
-    inside = here.snapshot.voice_states
-    rung = [
-        i for i in await here.world.ties.not_blocking(here.who.user_id, wanted) if i not in inside
+        user_ids = tuple(i for i in user_ids if i in body.recipients)
+    participants = scope.snapshot.voice_states
+    ringing = [
+        i
+        for i in await scope.runtime.relationships.not_blocking(scope.caller.user_id, user_ids)
+        if i not in participants
     ]
-    _ring(here, made, {*made.ringing, *rung})
-    end_ringing_later(here.world, here.home.key, Rung(made.message_id, rung))
+    _set_ringing(scope, dm_call, {*dm_call.ringing, *ringing})
+    end_ringing_later(scope.runtime, scope.aggregate.id, RingingUsers(dm_call.message_id, ringing))
 
 
-def end_ringing_later(world: World, home_id: int, rung: Rung) -> None:
-    """Stop ringing these people after `RING_S`."""
-    asyncio.get_running_loop().call_later(RING_S, _rang_long, world, home_id, rung)
+def end_ringing_later(runtime: Runtime, aggregate_id: int, ringing: RingingUsers) -> None:
+    """Stop ringing these people after `RING_TIMEOUT_S`."""
+    asyncio.get_running_loop().call_later(
+        RING_TIMEOUT_S, _on_ring_timeout, runtime, aggregate_id, ringing
+    )
 
 
-def _rang_long(world: World, home_id: int, rung: Rung) -> None:
+def _on_ring_timeout(runtime: Runtime, aggregate_id: int, ringing: RingingUsers) -> None:
     async def end() -> None:
-        with suppress(Refused):  # A channel that is gone.
-            await call(world, OPERATIONS["end_ringing"], SYSTEM, {"home_id": home_id}, rung)
+        with suppress(ApiError):  # A channel that is gone.
+            await dispatch(
+                runtime, OPERATIONS["end_ringing"], SYSTEM, {"home_id": aggregate_id}, ringing
+            )
 
-    world.tasks.start(end(), name="end-ringing")
+    runtime.tasks.start(end(), name="end-ringing")
 
 
 @operation(name="end_ringing", commits=True)
-async def end_ringing(here: InHome, body: Rung) -> None:
+async def end_ringing(scope: SystemAggregateScope, body: RingingUsers) -> None:
     """Stop ringing people who did not answer in time."""
-    made = here.snapshot.calls.get(here.home.key)
-    if made is not None and made.message_id == body.message_id:
-        _ring(here, made, {*made.ringing} - {*body.user_ids})
+    dm_call = scope.snapshot.calls.get(scope.aggregate.id)
+    if dm_call is not None and dm_call.message_id == body.message_id:
+        _set_ringing(scope, dm_call, {*dm_call.ringing} - {*body.user_ids})
 
 
 @operation("POST", "/channels/{channel_id}/call/stop-ringing", commits=True)
-async def stop_ringing(here: InChannel, body: Ring) -> None:
+async def stop_ringing(scope: ChannelScope, body: Ring) -> None:
     """Stop ringing the named people. Without recipients, you decline the call yourself."""
-    _private(here)
-    made = here.snapshot.calls.get(here.channel.id)
-    if made is not None:
-        _ring(here, made, {*made.ringing} - {*(body.recipients or [here.who.user_id])})
+    _require_dm(scope)
+    dm_call = scope.snapshot.calls.get(scope.channel.id)
+    if dm_call is not None:
+        _set_ringing(
+            scope, dm_call, {*dm_call.ringing} - {*(body.recipients or [scope.caller.user_id])}
+        )
 
 
-async def hang_up_on(world: World, user_id: int, blocked_id: int) -> None:
+async def end_dm_call(runtime: Runtime, user_id: int, blocked_id: int) -> None:
     """End the call in the DM of two users, if there is one."""
-    if channel_id := await world.directory.dm_of(pair_of(user_id, blocked_id)):
-        await call(world, OPERATIONS["end_call"], SYSTEM, {"home_id": channel_id})
+    if channel_id := await runtime.metadata.dm_by_pair(dm_pair_key(user_id, blocked_id)):
+        await dispatch(runtime, OPERATIONS["end_call"], SYSTEM, {"home_id": channel_id})
 
 
 @operation(name="end_call", commits=True)
-async def end_call(here: InHome) -> None:
+async def end_call(scope: SystemAggregateScope) -> None:
     """Disconnect everybody from the call of a private channel, which also stops its ringing."""
-    if states := here.snapshot.voice_states:
-        change(here.world, here.home, [(state, None) for state in states.values()])
+    if states := scope.snapshot.voice_states:
+        apply_voice_changes(
+            scope.runtime, scope.aggregate, [(state, None) for state in states.values()]
+        )
 
 
-def _ring(here: InChannel | InHome, made: Call, ringing: set[int]) -> None:
-    after = replace(made, ringing=tuple(sorted(ringing)))
-    if after != made:
-        here.tell([CallUpdate(after)], save=[after])
+def _set_ringing(
+    scope: ChannelScope | SystemAggregateScope, dm_call: Call, ringing: set[int]
+) -> None:
+    after = replace(dm_call, ringing=tuple(sorted(ringing)))
+    if after != dm_call:
+        scope.publish([CallUpdate(after)], save=[after])

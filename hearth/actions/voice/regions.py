@@ -1,28 +1,30 @@
 """Voice regions: the places where the nodes of a cluster stand. One machine has one region."""
 
-from hearth.core.events.voice import REGION
-from hearth.core.models.voice import VoiceRegionObject
 from hearth.core.operations import operation
-from hearth.world.scopes import InGuild, SignedIn
-from hearth.world.world import World
+from hearth.core.voice.events import DEFAULT_REGION
+from hearth.core.voice.models import VoiceRegionObject
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import GuildScope, UserScope
 
 
 @operation("GET", "/voice/regions")
-async def list_voice_regions(here: SignedIn) -> list[VoiceRegionObject]:
+async def list_voice_regions(scope: UserScope) -> list[VoiceRegionObject]:
     """Return the voice regions. Only a cluster can have more than one."""
-    return _regions(here.world)
+    return _regions(scope.runtime)
 
 
 @operation("GET", "/guilds/{guild_id}/regions")
-async def list_guild_voice_regions(here: InGuild) -> list[VoiceRegionObject]:
+async def list_guild_voice_regions(scope: GuildScope) -> list[VoiceRegionObject]:
     """Return the voice regions that the channels of a guild can choose."""
-    return _regions(here.world)
+    return _regions(scope.runtime)
 
 
-def _regions(world: World) -> list[VoiceRegionObject]:
+def _regions(runtime: Runtime) -> list[VoiceRegionObject]:
     """Return all regions. Of several, none is optimal: Hearth does not know where people are."""
-    ids = (world.voice_nodes and world.voice_nodes.regions()) or [REGION]
+    ids = (runtime.voice.nodes and runtime.voice.nodes.regions()) or [DEFAULT_REGION]
     return [
-        VoiceRegionObject(id=id, name="Hearth" if id == REGION else id, optimal=len(ids) == 1)
+        VoiceRegionObject(
+            id=id, name="Hearth" if id == DEFAULT_REGION else id, optimal=len(ids) == 1
+        )
         for id in ids
     ]

@@ -3,32 +3,35 @@
 from msgspec import UNSET
 from msgspec.structs import replace
 
-from hearth.actions.messages.assets import keep
 from hearth.actions.messages.automod import screen_texts
-from hearth.actions.messages.expressions import ExpressionRules
-from hearth.core.default_sounds import DEFAULT_SOUNDS
-from hearth.core.emoji import spelled
+from hearth.actions.messages.expressions.base import ExpressionRules
+from hearth.actions.messages.files.assets import store_blob
 from hearth.core.errors import (
     EFFECT_OUTSIDE_VOICE,
     EFFECT_WHILE_SILENCED,
     MAX_SOUNDS,
     UNKNOWN_SOUND,
     WRONG_CHANNEL_TYPE,
-    Refused,
+    ApiError,
     invalid_form,
 )
-from hearth.core.events.sounds import SoundCreated, SoundDeleted, SoundPlayed, SoundUpdated
-from hearth.core.images import data_uri_size, parse_data_uri
-from hearth.core.limits import Rate
-from hearth.core.media import HEAD_BYTES, sound_type
-from hearth.core.models.assets import Asset
-from hearth.core.models.audit import AuditAction
-from hearth.core.models.channels import ChannelType
-from hearth.core.models.sounds import (
+from hearth.core.guilds.audit_log import AuditAction
+from hearth.core.guilds.channels import ChannelType
+from hearth.core.messages.files.assets import Asset
+from hearth.core.messages.files.images import data_uri_size, parse_data_uri
+from hearth.core.messages.files.media_headers import HEAD_BYTES, sniff_audio_type
+from hearth.core.operations import operation
+from hearth.core.patch import FieldChange, diff_fields
+from hearth.core.permissions import P
+from hearth.core.rate_limits import Rate
+from hearth.core.text.emoji import normalize_emoji
+from hearth.core.voice.default_sounds import DEFAULT_SOUNDS
+from hearth.core.voice.events import SoundCreated, SoundDeleted, SoundPlayed, SoundUpdated
+from hearth.core.voice.soundboard import (
     FULL_VOLUME,
-    LONGEST_SOUND_MS,
-    MOST_SOUND_BYTES,
-    MOST_SOUNDS,
+    MAX_GUILD_SOUNDS,
+    MAX_SOUND_BYTES,
+    MAX_SOUND_DURATION_MS,
     SOUND_TYPES,
     Sound,
     SoundCreate,
@@ -39,75 +42,76 @@ from hearth.core.models.sounds import (
     SoundsObject,
     sound_object,
 )
-from hearth.core.operations import operation
-from hearth.core.patch import Change, changes
-from hearth.core.permissions import P
-from hearth.world.scopes import Audit, InChannel, InGuild, SignedIn
-from hearth.world.world import World
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import AuditDraft, ChannelScope, GuildScope, UserScope
 
 PATH = "/guilds/{guild_id}/soundboard-sounds"
 
-SOUNDS = ExpressionRules[Sound](all_of=lambda snapshot: snapshot.sounds, unknown=UNKNOWN_SOUND)
+SOUNDS = ExpressionRules[Sound](
+    get_all=lambda snapshot: snapshot.sounds, not_found_error=UNKNOWN_SOUND
+)
 
 
 @operation("GET", "/soundboard-default-sounds")
-async def get_soundboard_default_sounds(here: SignedIn) -> list[SoundObject]:
+async def get_soundboard_default_sounds(scope: UserScope) -> list[SoundObject]:
     """The sounds that everybody can play."""
-    return [sound_object(each) for each in DEFAULT_SOUNDS.values()]
+    return [sound_object(sound) for sound in DEFAULT_SOUNDS.values()]
 
 
 @operation("GET", PATH, anywhere=True)
-async def list_guild_soundboard_sounds(here: InGuild) -> SoundsObject:
+async def list_guild_soundboard_sounds(scope: GuildScope) -> SoundsObject:
     """The guild's sounds. Their creators are shown to people who manage sounds."""
-    return SoundsObject(await _shown(here, *here.snapshot.sounds.values()))
+    return SoundsObject(await _render_sounds(scope, *scope.snapshot.sounds.values()))
 
 
 @operation("GET", f"{PATH}/{{sound_id}}", anywhere=True)
-async def get_guild_soundboard_sound(here: InGuild, sound_id: int) -> SoundObject:
+async def get_guild_soundboard_sound(scope: GuildScope, sound_id: int) -> SoundObject:
     """One sound. Its creator is shown to people who manage sounds."""
-    return (await _shown(here, SOUNDS.get(here, sound_id)))[0]
+    return (await _render_sounds(scope, SOUNDS.get(scope, sound_id)))[0]
 
 
 @operation("POST", PATH, needs=P.CREATE_GUILD_EXPRESSIONS, commits=True, status=201)
-async def create_guild_soundboard_sound(here: InGuild, body: SoundCreate) -> SoundObject:
+async def create_guild_soundboard_sound(scope: GuildScope, body: SoundCreate) -> SoundObject:
     """Create a sound from an MP3, Ogg or WAV file of up to 512 KiB and 5.2 seconds."""
-    if len(here.snapshot.sounds) >= MOST_SOUNDS:
-        raise Refused(MAX_SOUNDS)
-    user_id = here.who.user_id or None
-    blank = Sound(id=here.world.make_id(), guild_id=here.guild.id, name=body.name, user_id=user_id)
-    sound = _with_fields(here, blank, body)
-    await screen_texts(here, None, sound.name)
-    await here.commit(
-        save=[sound],
-        beside=[await _file(here.world, sound, body.sound)],
-        audit=[_audit(AuditAction.SOUNDBOARD_SOUND_CREATE, None, sound)],
-        tell=[SoundCreated(sound)],
+    if len(scope.snapshot.sounds) >= MAX_GUILD_SOUNDS:
+        raise ApiError(MAX_SOUNDS)
+    user_id = scope.caller.user_id or None
+    blank = Sound(
+        id=scope.runtime.make_id(), guild_id=scope.guild.id, name=body.name, user_id=user_id
     )
-    return (await _shown(here, sound))[0]
+    sound = _with_fields(scope, blank, body)
+    await screen_texts(scope, None, sound.name)
+    await scope.commit(
+        save=[sound],
+        store_only=[await _store_file(scope.runtime, sound, body.sound)],
+        audit=[_audit(AuditAction.SOUNDBOARD_SOUND_CREATE, None, sound)],
+        events=[SoundCreated(sound)],
+    )
+    return (await _render_sounds(scope, sound))[0]
 
 
 @operation("PATCH", f"{PATH}/{{sound_id}}", commits=True)
 async def update_guild_soundboard_sound(
-    here: InGuild, sound_id: int, body: SoundPatch
+    scope: GuildScope, sound_id: int, body: SoundPatch
 ) -> SoundObject:
     """Change a sound's name, volume or emoji."""
-    before = SOUNDS.get_to_change(here, sound_id)
-    after = _with_fields(here, replace(before, name=body.name or before.name), body)
+    before = SOUNDS.get_editable(scope, sound_id)
+    after = _with_fields(scope, replace(before, name=body.name or before.name), body)
     if after != before:
-        await screen_texts(here, None, after.name, old=[before.name])
+        await screen_texts(scope, None, after.name, old=[before.name])
         audit = _audit(AuditAction.SOUNDBOARD_SOUND_UPDATE, before, after)
-        await here.commit(save=[after], audit=[audit], tell=[SoundUpdated(after)])
-    return (await _shown(here, after))[0]
+        await scope.commit(save=[after], audit=[audit], events=[SoundUpdated(after)])
+    return (await _render_sounds(scope, after))[0]
 
 
 @operation("DELETE", f"{PATH}/{{sound_id}}", commits=True)
-async def delete_guild_soundboard_sound(here: InGuild, sound_id: int) -> None:
+async def delete_guild_soundboard_sound(scope: GuildScope, sound_id: int) -> None:
     """Delete a sound and its file."""
-    sound = SOUNDS.get_to_change(here, sound_id)
-    await here.commit(
+    sound = SOUNDS.get_editable(scope, sound_id)
+    await scope.commit(
         delete=[sound, Asset(path=sound.path, hash=None, blob=b"", type="")],
         audit=[_audit(AuditAction.SOUNDBOARD_SOUND_DELETE, sound, None)],
-        tell=[SoundDeleted(sound)],
+        events=[SoundDeleted(sound)],
     )
 
 
@@ -117,41 +121,49 @@ async def delete_guild_soundboard_sound(here: InGuild, sound_id: int) -> None:
     needs=P.SPEAK | P.USE_SOUNDBOARD,
     rate=Rate(5, per=10),
 )
-async def send_soundboard_sound(here: InChannel, body: SoundSend) -> None:
+async def send_soundboard_sound(scope: ChannelScope, body: SoundSend) -> None:
     """Play a sound in the voice channel that you are in."""
-    if here.channel.type != ChannelType.GUILD_VOICE:
-        raise Refused(WRONG_CHANNEL_TYPE)
-    state, member = here.snapshot.voice_states.get(here.who.user_id), here.member
-    if state is None or member is None or state.channel_id != here.channel.id:
-        raise Refused(EFFECT_OUTSIDE_VOICE)
+    if scope.channel.type != ChannelType.GUILD_VOICE:
+        raise ApiError(WRONG_CHANNEL_TYPE)
+    state, member = scope.snapshot.voice_states.get(scope.caller.user_id), scope.member
+    if state is None or member is None or state.channel_id != scope.channel.id:
+        raise ApiError(EFFECT_OUTSIDE_VOICE)
     if member.mute or member.deaf or state.self_deaf or state.suppress:
-        raise Refused(EFFECT_WHILE_SILENCED)
-    sound = DEFAULT_SOUNDS.get(body.sound_id) or here.snapshot.sounds.get(body.sound_id)
-    sound = sound or await _external(here, body)
-    here.tell([SoundPlayed(here.channel.id, member.user_id, sound)])
+        raise ApiError(EFFECT_WHILE_SILENCED)
+    sound = DEFAULT_SOUNDS.get(body.sound_id) or scope.snapshot.sounds.get(body.sound_id)
+    sound = sound or await _get_external_sound(scope, body)
+    scope.publish([SoundPlayed(scope.channel.id, member.user_id, sound)])
 
 
-async def _external(here: InChannel, body: SoundSend) -> Sound:
+async def _get_external_sound(scope: ChannelScope, body: SoundSend) -> Sound:
     """Return a sound of another guild of the caller."""
-    # This may be a copy of a home that another process owns. It is only read.
-    other = (await here.world.home(body.source_guild_id)).snapshot if body.source_guild_id else None
-    if other is None or not other.admits(here.who.user_id) or body.sound_id not in other.sounds:
-        raise Refused(UNKNOWN_SOUND)
-    here.require(P.USE_EXTERNAL_SOUNDS)
+    # This may be a copy of an aggregate that another process owns. It is only read.
+    other = (
+        (await scope.runtime.load_aggregate(body.source_guild_id)).snapshot
+        if body.source_guild_id
+        else None
+    )
+    if (
+        other is None
+        or not other.can_access(scope.caller.user_id)
+        or body.sound_id not in other.sounds
+    ):
+        raise ApiError(UNKNOWN_SOUND)
+    scope.require(P.USE_EXTERNAL_SOUNDS)
     return other.sounds[body.sound_id]
 
 
-def _with_fields(here: InGuild, sound: Sound, body: SoundFields) -> Sound:
+def _with_fields(scope: GuildScope, sound: Sound, body: SoundFields) -> Sound:
     """Return a sound with the volume and the emoji of a request. It has one emoji at most."""
     if body.volume is not UNSET:
         volume = 1 if body.volume is None else body.volume
         sound = replace(sound, volume_ppm=round(volume * FULL_VOLUME))
     if body.emoji_id:
-        if body.emoji_id != sound.emoji_id and body.emoji_id not in here.snapshot.emojis:
+        if body.emoji_id != sound.emoji_id and body.emoji_id not in scope.snapshot.emojis:
             raise invalid_form((("emoji_id",), "EMOJI_INVALID", "The guild has no such emoji."))
         return replace(sound, emoji_id=body.emoji_id, emoji_name=None)
     if body.emoji_name:
-        name = spelled(body.emoji_name)
+        name = normalize_emoji(body.emoji_name)
         if name is None:
             raise invalid_form((("emoji_name",), "EMOJI_INVALID", "Expected a Unicode emoji."))
         return replace(sound, emoji_id=None, emoji_name=name)
@@ -162,36 +174,36 @@ def _with_fields(here: InGuild, sound: Sound, body: SoundFields) -> Sound:
     )
 
 
-async def _file(world: World, sound: Sound, data_uri: str) -> Asset:
+async def _store_file(runtime: Runtime, sound: Sound, data_uri: str) -> Asset:
     """Store the file of a data URI; return the row that the commit has to save."""
     invalid = invalid_form(
         (("sound",), "SOUND_INVALID", "Expected a data URI of an MP3, Ogg or WAV file.")
     )
-    if data_uri_size(data_uri) > MOST_SOUND_BYTES:
-        text = f"File cannot be larger than {MOST_SOUND_BYTES / 1024:.1f} kb."
+    if data_uri_size(data_uri) > MAX_SOUND_BYTES:
+        text = f"File cannot be larger than {MAX_SOUND_BYTES / 1024:.1f} kb."
         raise invalid_form((("sound",), "BINARY_TYPE_MAX_SIZE", text))
     data = parse_data_uri(data_uri)
-    kind = None if data is None else sound_type(data[:HEAD_BYTES])
+    kind = None if data is None else sniff_audio_type(data[:HEAD_BYTES])
     if data is None or kind is None or kind not in SOUND_TYPES:
         raise invalid
-    blob = await keep(world, data)
-    content = await world.pictures.measure(blob.hash)
+    blob = await store_blob(runtime, data)
+    content = await runtime.images.probe(blob.hash)
     if content is None or content.duration_ms is None:
         raise invalid
-    if content.duration_ms > LONGEST_SOUND_MS:
-        text = f"A sound can be up to {LONGEST_SOUND_MS / 1000} seconds long."
+    if content.duration_ms > MAX_SOUND_DURATION_MS:
+        text = f"A sound can be up to {MAX_SOUND_DURATION_MS / 1000} seconds long."
         raise invalid_form((("sound",), "SOUND_TOO_LONG", text))
     return Asset(path=sound.path, hash=None, blob=blob.hash, type=kind, guild_id=sound.guild_id)
 
 
-def _audit(action: AuditAction, before: Sound | None, after: Sound | None) -> Audit:
-    found = changes(before, after, ["name", "volume", "emoji_name"])
-    for each in changes(before, after, ["emoji_id", "user_id"]):
-        found.append(Change(each.key, each.old and str(each.old), each.new and str(each.new)))
+def _audit(action: AuditAction, before: Sound | None, after: Sound | None) -> AuditDraft:
+    found = diff_fields(before, after, ["name", "volume", "emoji_name"])
+    for each in diff_fields(before, after, ["emoji_id", "user_id"]):
+        found.append(FieldChange(each.key, each.old and str(each.old), each.new and str(each.new)))
     sound = after or before
-    return Audit(action, sound and sound.id, found)
+    return AuditDraft(action, sound and sound.id, found)
 
 
-async def _shown(here: InGuild, *sounds: Sound) -> list[SoundObject]:
-    creators = await SOUNDS.creators(here, sounds)
-    return [sound_object(each, creators.get(each.user_id or 0)) for each in sounds]
+async def _render_sounds(scope: GuildScope, *sounds: Sound) -> list[SoundObject]:
+    creators = await SOUNDS.load_creators(scope, sounds)
+    return [sound_object(sound, creators.get(sound.user_id or 0)) for sound in sounds]

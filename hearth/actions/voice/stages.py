@@ -5,143 +5,145 @@ from msgspec.structs import replace
 
 from hearth.actions.messages.automod import screen_texts
 from hearth.actions.messages.system_messages import write_system_message
-from hearth.actions.voice.event_changes import commit_event, event_changes, require_host
+from hearth.actions.voice.scheduled_events import commit_event, event_changes, require_host
+from hearth.core.community.scheduled_events.lifecycle import finish_occurrence, start_occurrence
+from hearth.core.community.scheduled_events.models import ACTIVE, ScheduledEvent
 from hearth.core.errors import (
     STAGE_OPEN,
     UNKNOWN_SCHEDULED_EVENT,
     UNKNOWN_STAGE_INSTANCE,
     WRONG_CHANNEL_TYPE,
-    Refused,
+    ApiError,
 )
-from hearth.core.event_course import finished, started
-from hearth.core.events.voice import (
-    StageInstanceCreate,
-    StageInstanceDelete,
-    StageInstanceUpdate,
-)
-from hearth.core.models.audit import AuditAction
-from hearth.core.models.channels import ChannelType
-from hearth.core.models.messages import MessageType
-from hearth.core.models.scheduled_events import ACTIVE, ScheduledEvent
-from hearth.core.models.voice import (
+from hearth.core.guilds.audit_log import AuditAction
+from hearth.core.guilds.channels import ChannelType
+from hearth.core.messages.models import MessageType
+from hearth.core.operations import OPERATIONS, operation
+from hearth.core.patch import FieldChange, diff_fields
+from hearth.core.permissions import P
+from hearth.core.voice.events import StageInstanceCreate, StageInstanceDelete, StageInstanceUpdate
+from hearth.core.voice.models import (
     StageCreate,
     StageInstance,
     StageInstanceObject,
     StagePatch,
     stage_object,
 )
-from hearth.core.operations import OPERATIONS, operation
-from hearth.core.patch import Change, changes
-from hearth.core.permissions import P
-from hearth.core.voice import MODERATES_STAGE
-from hearth.world.gate import call
-from hearth.world.scopes import Audit, InChannel, SignedIn
+from hearth.core.voice.permissions import STAGE_MODERATOR
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.scopes import AuditDraft, ChannelScope, UserScope
 
-_SHOWN = ("topic", "privacy_level")
+_AUDITED_FIELDS = ("topic", "privacy_level")
 
 
 @operation("POST", "/stage-instances")
-async def create_stage_instance(here: SignedIn, body: StageCreate) -> StageInstanceObject:
+async def create_stage_instance(scope: UserScope, body: StageCreate) -> StageInstanceObject:
     """Open a stage. Needs the permissions of a stage moderator."""
-    at: dict[str, int | str] = {"channel_id": body.channel_id}
+    params: dict[str, int | str] = {"channel_id": body.channel_id}
     operation = OPERATIONS["open_stage"]
-    return (await call(here.world, operation, here.who, at, body, None, here.reason)).value
+    return (
+        await dispatch(scope.runtime, operation, scope.caller, params, body, None, scope.reason)
+    ).value
 
 
-@operation(name="open_stage", needs=MODERATES_STAGE, commits=True)
-async def open_stage(here: InChannel, body: StageCreate) -> StageInstanceObject:
+@operation(name="open_stage", needs=STAGE_MODERATOR, commits=True)
+async def open_stage(scope: ChannelScope, body: StageCreate) -> StageInstanceObject:
     """Open the stage of a channel, and announce it in its chat.
 
     With `send_start_notification` the message mentions everyone, if the caller may.
     `guild_scheduled_event_id` starts this event of the channel.
     """
-    if here.channel.type != ChannelType.GUILD_STAGE_VOICE:
-        raise Refused(WRONG_CHANNEL_TYPE)
-    if here.channel.id in here.snapshot.stages:
-        raise Refused(STAGE_OPEN)
-    event = _event(here, body.guild_scheduled_event_id)
-    await screen_texts(here, here.channel, body.topic, old=[event and event.name])
+    if scope.channel.type != ChannelType.GUILD_STAGE_VOICE:
+        raise ApiError(WRONG_CHANNEL_TYPE)
+    if scope.channel.id in scope.snapshot.stages:
+        raise ApiError(STAGE_OPEN)
+    event = _get_event(scope, body.guild_scheduled_event_id)
+    await screen_texts(scope, scope.channel, body.topic, old=[event and event.name])
     stage = StageInstance(
-        id=here.world.make_id(),
-        guild_id=here.guild.id,
-        channel_id=here.channel.id,
+        id=scope.runtime.make_id(),
+        guild_id=scope.guild.id,
+        channel_id=scope.channel.id,
         topic=body.topic,
         privacy_level=body.privacy_level or 2,
         event_id=body.guild_scheduled_event_id,
     )
     if event is not None:
-        await _change_event(here, event, replace(started(event), stage_id=stage.id))
-    await here.write_audit(_audit(AuditAction.STAGE_INSTANCE_CREATE, None, stage))
-    here.tell([StageInstanceCreate(stage)], save=[stage])
-    everyone = bool(body.send_start_notification) and here.may(P.MENTION_EVERYONE)
+        await _change_event(scope, event, replace(start_occurrence(event), stage_id=stage.id))
+    await scope.write_audit(_audit(AuditAction.STAGE_INSTANCE_CREATE, None, stage))
+    scope.publish([StageInstanceCreate(stage)], save=[stage])
+    everyone = bool(body.send_start_notification) and scope.has_permission(P.MENTION_EVERYONE)
     kind = MessageType.STAGE_START
-    await write_system_message(here, kind, content=stage.topic, everyone=everyone)
+    await write_system_message(scope, kind, content=stage.topic, everyone=everyone)
     return stage_object(stage)
 
 
 @operation("GET", "/stage-instances/{channel_id}")
-async def get_stage_instance(here: InChannel) -> StageInstanceObject:
+async def get_stage_instance(scope: ChannelScope) -> StageInstanceObject:
     """Return the live stage of a channel."""
-    return stage_object(_stage(here))
+    return stage_object(_get_stage(scope))
 
 
-@operation("PATCH", "/stage-instances/{channel_id}", needs=MODERATES_STAGE, commits=True)
-async def update_stage_instance(here: InChannel, body: StagePatch) -> StageInstanceObject:
+@operation("PATCH", "/stage-instances/{channel_id}", needs=STAGE_MODERATOR, commits=True)
+async def update_stage_instance(scope: ChannelScope, body: StagePatch) -> StageInstanceObject:
     """Change the topic of a stage, and announce it in its chat."""
-    before = after = _stage(here)
+    before = after = _get_stage(scope)
     if body.topic is not UNSET:
-        await screen_texts(here, here.channel, body.topic, old=[before.topic])
+        await screen_texts(scope, scope.channel, body.topic, old=[before.topic])
         after = replace(after, topic=body.topic)
     if body.privacy_level is not UNSET:
         after = replace(after, privacy_level=body.privacy_level)
     if after != before:
-        await here.write_audit(_audit(AuditAction.STAGE_INSTANCE_UPDATE, before, after))
-        here.tell([StageInstanceUpdate(after)], save=[after])
+        await scope.write_audit(_audit(AuditAction.STAGE_INSTANCE_UPDATE, before, after))
+        scope.publish([StageInstanceUpdate(after)], save=[after])
         if after.topic != before.topic:
-            await write_system_message(here, MessageType.STAGE_TOPIC, content=after.topic)
+            await write_system_message(scope, MessageType.STAGE_TOPIC, content=after.topic)
     return stage_object(after)
 
 
-@operation("DELETE", "/stage-instances/{channel_id}", needs=MODERATES_STAGE, commits=True)
-async def delete_stage_instance(here: InChannel) -> None:
+@operation("DELETE", "/stage-instances/{channel_id}", needs=STAGE_MODERATOR, commits=True)
+async def delete_stage_instance(scope: ChannelScope) -> None:
     """Close a stage, and announce it in its chat.
 
     A stage also closes when the last person leaves its channel. Its scheduled event ends with it.
     """
-    stage = _stage(here)
-    for event in here.snapshot.scheduled_events.values():
+    stage = _get_stage(scope)
+    for event in scope.snapshot.scheduled_events.values():
         if event.stage_id == stage.id and event.status == ACTIVE:
-            await _change_event(here, event, finished(event, here.world.wall_ms()))
-    await here.write_audit(_audit(AuditAction.STAGE_INSTANCE_DELETE, stage, None))
-    here.tell([StageInstanceDelete(stage)], delete=[stage])
-    await write_system_message(here, MessageType.STAGE_END, content=stage.topic)
+            await _change_event(scope, event, finish_occurrence(event, scope.runtime.wall_ms()))
+    await scope.write_audit(_audit(AuditAction.STAGE_INSTANCE_DELETE, stage, None))
+    scope.publish([StageInstanceDelete(stage)], delete=[stage])
+    await write_system_message(scope, MessageType.STAGE_END, content=stage.topic)
 
 
-def _event(here: InChannel, event_id: int | None) -> ScheduledEvent | None:
+def _get_event(scope: ChannelScope, event_id: int | None) -> ScheduledEvent | None:
     """Return the event that a new stage is for, if the caller may start it."""
     if event_id is None:
         return None
-    event = here.snapshot.scheduled_events.get(event_id)
-    if event is None or event.channel_id != here.channel.id:
-        raise Refused(UNKNOWN_SCHEDULED_EVENT)
-    require_host(here, event)
+    event = scope.snapshot.scheduled_events.get(event_id)
+    if event is None or event.channel_id != scope.channel.id:
+        raise ApiError(UNKNOWN_SCHEDULED_EVENT)
+    require_host(scope, event)
     return event
 
 
-async def _change_event(here: InChannel, before: ScheduledEvent, after: ScheduledEvent) -> None:
-    entry = Audit(AuditAction.GUILD_SCHEDULED_EVENT_UPDATE, after.id, event_changes(before, after))
-    await commit_event(here, before, after, audit=[entry] if after.status != before.status else [])
+async def _change_event(scope: ChannelScope, before: ScheduledEvent, after: ScheduledEvent) -> None:
+    entry = AuditDraft(
+        AuditAction.GUILD_SCHEDULED_EVENT_UPDATE, after.id, event_changes(before, after)
+    )
+    await commit_event(scope, before, after, audit=[entry] if after.status != before.status else [])
 
 
-def _stage(here: InChannel) -> StageInstance:
-    stage = here.snapshot.stages.get(here.channel.id)
+def _get_stage(scope: ChannelScope) -> StageInstance:
+    stage = scope.snapshot.stages.get(scope.channel.id)
     if stage is None:
-        raise Refused(UNKNOWN_STAGE_INSTANCE)
+        raise ApiError(UNKNOWN_STAGE_INSTANCE)
     return stage
 
 
-def _audit(action: AuditAction, before: StageInstance | None, after: StageInstance | None) -> Audit:
+def _audit(
+    action: AuditAction, before: StageInstance | None, after: StageInstance | None
+) -> AuditDraft:
     stage = after or before
     assert stage is not None
-    shown: list[Change] = changes(before, after, _SHOWN)
-    return Audit(action, stage.id, shown, {"channel_id": str(stage.channel_id)})
+    diff: list[FieldChange] = diff_fields(before, after, _AUDITED_FIELDS)
+    return AuditDraft(action, stage.id, diff, {"channel_id": str(stage.channel_id)})

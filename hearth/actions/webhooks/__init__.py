@@ -1,1 +1,1 @@
-"""Webhooks: secret addresses through which other services post messages."""
+"""Incoming webhooks, and followers of announcement channels."""

@@ -6,175 +6,193 @@ from itertools import groupby
 from msgspec import Struct
 from msgspec.structs import replace
 
-from hearth.actions.messages.attachments import delete_files
-from hearth.actions.messages.consumers.follow import follow
-from hearth.actions.messages.consumers.follow import step as follow_step
+from hearth.actions.messages.consumers.journal import consume_batch, run_consumer
 from hearth.actions.messages.copies import copy_files, with_content_of
 from hearth.actions.messages.copy_sync import follow_journal
+from hearth.actions.messages.files.attachments import delete_files
 from hearth.actions.messages.messages import post_change
-from hearth.actions.messages.reading import all_readable, readable
-from hearth.actions.webhooks.scopes import is_beyond_cap
-from hearth.actions.webhooks.sources import source_of
-from hearth.core.commits import Noun
-from hearth.core.errors import Refused
-from hearth.core.events.messages import MessageCreate, MessageUpdate
-from hearth.core.models.announcements import DELETED_TEXT, Crosspost
-from hearth.core.models.messages import Message, MessageFlag, MessageReference, MessageType, Via
-from hearth.core.models.webhooks import Webhook
+from hearth.actions.messages.render import decode_messages, try_decode_message
+from hearth.actions.webhooks.followed_channels import get_followed_channel
+from hearth.actions.webhooks.scopes import exceeds_bot_cap
+from hearth.core.commits import Entity
+from hearth.core.errors import ApiError
+from hearth.core.messages.announcements import DELETED_TEXT, Crosspost
+from hearth.core.messages.events import MessageCreate, MessageUpdate
+from hearth.core.messages.log import EntryKind, JournalRow, LogEntry
+from hearth.core.messages.models import (
+    Message,
+    MessageFlag,
+    MessageReference,
+    MessageType,
+    WebhookOrigin,
+)
+from hearth.core.messages.record import encode_record
 from hearth.core.operations import OPERATIONS, SYSTEM, operation
-from hearth.core.ports.failures import StorageFull
-from hearth.core.ports.message_log import Entry, JournalRow, Kind
-from hearth.core.record import encode
-from hearth.world.gate import call
-from hearth.world.paused import is_webhook_paused
-from hearth.world.scopes import InChannel
-from hearth.world.world import World
+from hearth.core.ports.errors import StorageFullError
+from hearth.core.webhooks.models import Webhook
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.moderation.paused import is_webhook_paused
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import ChannelScope
 
 NAME = "crossposts"
 
-_IGNORED = frozenset(
-    {Kind.CREATE, Kind.IMPORT, Kind.MARK, Kind.UNMARK, Kind.CLEAR, Kind.PIN, Kind.UNPIN}
+_IGNORED_KINDS = frozenset(
+    {
+        EntryKind.CREATE,
+        EntryKind.IMPORT,
+        EntryKind.MARK,
+        EntryKind.UNMARK,
+        EntryKind.CLEAR,
+        EntryKind.PIN,
+        EntryKind.UNPIN,
+    }
 )
 """Changes that no copy follows. Publishing is an UPDATE."""
 
-AT_ONCE = 16
+DELIVERY_BATCH_SIZE = 16
 """Copies of one message that are written together, so that they share flushes to disk."""
 
-PAGE = 100
+PAGE_SIZE = 100
 """Messages that are read at a time in the search for a copy."""
 
 
-class Delivery(Struct):
+class CrosspostDelivery(Struct):
     """A copy, and its original as it is now: None if it was deleted."""
 
     crosspost: Crosspost
     original: Message | None
 
 
-async def run(world: World) -> None:
+async def run(runtime: Runtime) -> None:
     """Follow the journal until cancelled."""
-    await follow(world, NAME, derive)
+    await run_consumer(runtime, NAME, derive)
 
 
-async def step(world: World) -> int:
+async def step(runtime: Runtime) -> int:
     """Process the next rows of the journal; return their number."""
-    return await follow_step(world, NAME, derive)
+    return await consume_batch(runtime, NAME, derive)
 
 
-async def derive(world: World, rows: list[JournalRow]) -> tuple[list[Noun], list[Noun]]:
+async def derive(runtime: Runtime, rows: list[JournalRow]) -> tuple[list[Entity], list[Entity]]:
     """Bring the copies of all changed messages up to date. Each delivery stores its own row."""
-    changed = {id for row in rows for kind, _, id in row.entries if kind not in _IGNORED}
-    copies = await world.directory.crossposts(sorted(changed))
-    for place, group in groupby(copies, lambda each: (each.source_channel_id, each.message_id)):
-        record = world.log.get(*place)
-        original = readable(record)
+    changed = {id for row in rows for kind, _, id in row.entries if kind not in _IGNORED_KINDS}
+    copies = await runtime.metadata.list_crossposts(sorted(changed))
+    for source, group in groupby(copies, lambda each: (each.source_channel_id, each.message_id)):
+        record = runtime.log.get(*source)
+        original = try_decode_message(record)
         if record is None or (original and original.flags & MessageFlag.CROSSPOSTED):
-            deliveries = [Delivery(each, original) for each in group]
-            for start in range(0, len(deliveries), AT_ONCE):
-                await _deliver(world, deliveries[start : start + AT_ONCE])
-    await follow_journal(world, rows)
+            deliveries = [CrosspostDelivery(each, original) for each in group]
+            for start in range(0, len(deliveries), DELIVERY_BATCH_SIZE):
+                await _deliver(runtime, deliveries[start : start + DELIVERY_BATCH_SIZE])
+    await follow_journal(runtime, rows)
     return [], []
 
 
-async def _deliver(world: World, deliveries: list[Delivery]) -> None:
+async def _deliver(runtime: Runtime, deliveries: list[CrosspostDelivery]) -> None:
     """Run deliveries side by side. All of them end before a failure lets the consumer try again."""
     calls = (
-        call(
-            world,
+        dispatch(
+            runtime,
             OPERATIONS["deliver_crosspost"],
             SYSTEM,
-            {"channel_id": each.crosspost.channel_id},
-            each,
+            {"channel_id": delivery.crosspost.channel_id},
+            delivery,
         )
-        for each in deliveries
+        for delivery in deliveries
     )
     for outcome in await asyncio.gather(*calls, return_exceptions=True):
-        if isinstance(outcome, Refused):
+        if isinstance(outcome, ApiError):
             # Other refusals mean that the follower has deleted the channel or the copy.
             if outcome.error.status >= 500:
-                raise StorageFull(outcome.error.text) from outcome
+                raise StorageFullError(outcome.error.text) from outcome
         elif isinstance(outcome, BaseException):
             raise outcome
 
 
 @operation(name="deliver_crosspost")
-async def deliver_crosspost(here: InChannel, body: Delivery) -> None:
+async def deliver_crosspost(scope: ChannelScope, body: CrosspostDelivery) -> None:
     """Post, edit or empty the copy of a published message. A repetition changes nothing."""
     row, original = body.crosspost, body.original
-    webhook = await _follower(here, row.webhook_id)
-    copy_id = row.copy_id or await _posted_before(here, row)
+    webhook = await _get_active_follower(scope, row.webhook_id)
+    copy_id = row.copy_id or await _find_existing_copy(scope, row)
     if copy_id is None:
         if original is not None and webhook is not None:
-            copy_id = await _post(here, webhook, original)
+            copy_id = await _post_copy(scope, webhook, original)
     elif original is None or webhook is not None:
-        await _edit(here, copy_id, original)
+        await _edit_copy(scope, copy_id, original)
     if copy_id != row.copy_id:
-        await here.world.write([replace(row, copy_id=copy_id)])
+        await scope.runtime.write([replace(row, copy_id=copy_id)])
 
 
-async def _follower(here: InChannel, webhook_id: int) -> Webhook | None:
+async def _get_active_follower(scope: ChannelScope, webhook_id: int) -> Webhook | None:
     """Return a webhook of this guild if it still follows its channel."""
-    world, webhook = here.world, here.snapshot.webhooks.get(webhook_id)
-    if webhook is None or webhook.source_guild_id is None or is_beyond_cap(here, webhook):
+    runtime, webhook = scope.runtime, scope.snapshot.webhooks.get(webhook_id)
+    if webhook is None or webhook.source_guild_id is None or exceeds_bot_cap(scope, webhook):
         return None
-    if await is_webhook_paused(world, here.snapshot, webhook):
+    if await is_webhook_paused(runtime, scope.snapshot, webhook):
         return None
-    source = (await world.home(webhook.source_guild_id)).snapshot
-    return None if await source_of(world, source, webhook) is None else webhook
+    source = (await runtime.load_aggregate(webhook.source_guild_id)).snapshot
+    return None if await get_followed_channel(runtime, source, webhook) is None else webhook
 
 
-async def _posted_before(here: InChannel, row: Crosspost) -> int | None:
+async def _find_existing_copy(scope: ChannelScope, row: Crosspost) -> int | None:
     """Return the ID of a copy that was posted just before a crash."""
-    after, log = row.after_id, here.world.log
-    while messages := all_readable(await log.page(here.channel.id, PAGE, after=after)):
-        for each in messages:
-            copied = each.reference and each.reference.message_id
-            if (each.author_id, copied) == (row.webhook_id, row.message_id):
-                return each.id
+    after, log = row.after_id, scope.runtime.log
+    while messages := decode_messages(await log.page(scope.channel.id, PAGE_SIZE, after=after)):
+        for message in messages:
+            copied = message.reference and message.reference.message_id
+            if (message.author_id, copied) == (row.webhook_id, row.message_id):
+                return message.id
         after = messages[0].id
     return None
 
 
-async def _post(here: InChannel, webhook: Webhook, original: Message) -> int:
+async def _post_copy(scope: ChannelScope, webhook: Webhook, original: Message) -> int:
     """Post a new copy, which mentions nobody; return its ID."""
-    world = here.world
-    files = await copy_files(world, original, here.channel.id, webhook.id)
+    runtime = scope.runtime
+    files = await copy_files(runtime, original, scope.channel.id, webhook.id)
     blank = Message(
-        id=world.make_id(),
-        channel_id=here.channel.id,
+        id=runtime.make_id(),
+        channel_id=scope.channel.id,
         author_id=webhook.id,
         type=MessageType.DEFAULT,
         content="",
         flags=MessageFlag.IS_CROSSPOST | original.flags & MessageFlag.SUPPRESS_NOTIFICATIONS,
         edited_at_ms=original.edited_at_ms,
         reference=MessageReference(original.channel_id, original.id, webhook.source_guild_id),
-        via=Via(webhook.id, None, webhook.name, webhook.avatar),
+        via=WebhookOrigin(webhook.id, None, webhook.name, webhook.avatar),
     )
     copy = with_content_of(blank, original, files)
-    entry = Entry(Kind.CREATE, copy.channel_id, copy.id, encode(copy))
-    await world.post(here.home, entry, MessageCreate(copy))
-    world.webhooks.note_use(webhook.id, world.wall_ms())
+    entry = LogEntry(EntryKind.CREATE, copy.channel_id, copy.id, encode_record(copy))
+    await runtime.append(scope.aggregate, entry, MessageCreate(copy))
+    runtime.webhooks.record_use(webhook.id, runtime.wall_ms())
     return copy.id
 
 
-async def _edit(here: InChannel, copy_id: int, original: Message | None) -> None:
+async def _edit_copy(scope: ChannelScope, copy_id: int, original: Message | None) -> None:
     """Give a copy the content of its original, or a note that the original is gone."""
-    world = here.world
-    before = readable(world.log.get(here.channel.id, copy_id))
+    runtime = scope.runtime
+    before = try_decode_message(runtime.log.get(scope.channel.id, copy_id))
     if before is None:
         return
     source = original or Message(id=0, channel_id=0, author_id=0, type=0, content=DELETED_TEXT)
-    files = await copy_files(world, source, here.channel.id, before.author_id, before.attachments)
+    files = await copy_files(
+        runtime, source, scope.channel.id, before.author_id, before.attachments
+    )
     # Read the copy again: a moderator may have hidden its embeds. They stay hidden.
-    before = readable(world.log.get(here.channel.id, copy_id)) or before
+    before = try_decode_message(runtime.log.get(scope.channel.id, copy_id)) or before
     after = with_content_of(before, source, files)
-    gone = MessageFlag.SOURCE_MESSAGE_DELETED
-    flags = after.flags & ~gone | before.flags & MessageFlag.SUPPRESS_EMBEDS
+    deleted_flag = MessageFlag.SOURCE_MESSAGE_DELETED
+    flags = after.flags & ~deleted_flag | before.flags & MessageFlag.SUPPRESS_EMBEDS
     after = replace(
-        after, flags=flags if original else flags | gone, edited_at_ms=source.edited_at_ms
+        after, flags=flags if original else flags | deleted_flag, edited_at_ms=source.edited_at_ms
     )
     if after != before:
-        entry = Entry(Kind.UPDATE, after.channel_id, after.id, encode(after))
-        await post_change(here, entry, MessageUpdate(after))
-        kept = {each.id for each in files}
-        await delete_files(world, [each for each in before.attachments if each.id not in kept])
+        entry = LogEntry(EntryKind.UPDATE, after.channel_id, after.id, encode_record(after))
+        await post_change(scope, entry, MessageUpdate(after))
+        kept_ids = {file.id for file in files}
+        await delete_files(
+            runtime,
+            [attachment for attachment in before.attachments if attachment.id not in kept_ids],
+        )

@@ -6,55 +6,64 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from hearth.actions.messages.messages import send_edit
-from hearth.actions.messages.reading import load_named, message_of, referenced_by
+from hearth.actions.messages.render import (
+    get_referenced_message,
+    load_message_users,
+    require_message,
+)
 from hearth.actions.messages.system_messages import write_system_message
-from hearth.actions.webhooks.pictures import asset_of
-from hearth.actions.webhooks.sources import source_of
-from hearth.actions.webhooks.webhooks import require_room, revoke_webhook, webhook_audit
+from hearth.actions.webhooks.avatars import build_avatar_asset
+from hearth.actions.webhooks.followed_channels import get_followed_channel
+from hearth.actions.webhooks.webhooks import require_can_add_webhook, revoke_webhook, webhook_audit
 from hearth.core.errors import (
     ALREADY_CROSSPOSTED,
     INVALID_MESSAGE_TYPE,
     MAX_GUILD_WEBHOOKS,
     UNKNOWN_WEBHOOK,
     WRONG_CHANNEL_TYPE,
-    Refused,
+    ApiError,
     invalid_form,
 )
-from hearth.core.events.webhooks import WebhooksUpdate
-from hearth.core.limits import Rate
-from hearth.core.models.announcements import Crosspost, Follow, FollowerObject, ListedFollowerObject
-from hearth.core.models.audit import AuditAction
-from hearth.core.models.channels import ChannelType
-from hearth.core.models.messages import (
-    WRITTEN,
+from hearth.core.guilds.audit_log import AuditAction
+from hearth.core.guilds.channels import ChannelType
+from hearth.core.messages.announcements import (
+    Crosspost,
+    FollowChannelForm,
+    FollowerObject,
+    ListedFollowerObject,
+)
+from hearth.core.messages.models import (
+    USER_MESSAGE_TYPES,
     Message,
     MessageFlag,
     MessageObject,
     MessageReference,
     MessageType,
 )
-from hearth.core.models.users import user_object
-from hearth.core.models.webhooks import (
-    MOST_IN_GUILD,
-    NAME_LENGTH,
+from hearth.core.operations import OPERATIONS, operation
+from hearth.core.patch import FieldChange
+from hearth.core.permissions import P
+from hearth.core.rate_limits import Rate
+from hearth.core.text.unicode import truncate
+from hearth.core.users.models import user_object
+from hearth.core.webhooks.events import WebhooksUpdate
+from hearth.core.webhooks.models import (
+    MAX_NAME_LENGTH,
+    MAX_WEBHOOKS_PER_GUILD,
     SourceGuildObject,
     Webhook,
-    in_channel,
+    webhooks_in_channel,
 )
-from hearth.core.operations import OPERATIONS, operation
-from hearth.core.patch import Change
-from hearth.core.permissions import P
-from hearth.core.text.unicode import truncate
-from hearth.world.gate import call
-from hearth.world.scopes import Audit, InChannel, InMessages
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.scopes import AuditDraft, ChannelScope, MessageScope
 
 PUBLISH_RATE = Rate(10, per=3600)
 """Maximum messages that one member publishes in a guild. Refused calls do not count."""
 
-_TARGETS = frozenset({ChannelType.GUILD_TEXT, ChannelType.GUILD_ANNOUNCEMENT})
+_TARGET_CHANNEL_TYPES = frozenset({ChannelType.GUILD_TEXT, ChannelType.GUILD_ANNOUNCEMENT})
 
 
-class Followed(Struct):
+class FollowedChannel(Struct):
     """An announcement channel that the caller can read, and the name of its copies' author."""
 
     guild_id: int
@@ -63,60 +72,64 @@ class Followed(Struct):
 
 
 @operation("POST", "/channels/{channel_id}/followers", rate=Rate(10, per=60))
-async def follow_channel(here: InMessages, body: Follow) -> FollowerObject:
+async def follow_channel(scope: MessageScope, body: FollowChannelForm) -> FollowerObject:
     """Get the published messages in another channel, where you need MANAGE_WEBHOOKS."""
-    if here.channel.type != ChannelType.GUILD_ANNOUNCEMENT:
-        raise Refused(WRONG_CHANNEL_TYPE)
-    if body.webhook_channel_id == here.channel.id:
+    if scope.channel.type != ChannelType.GUILD_ANNOUNCEMENT:
+        raise ApiError(WRONG_CHANNEL_TYPE)
+    if body.webhook_channel_id == scope.channel.id:
         text = "A channel cannot follow itself."
         raise invalid_form((("webhook_channel_id",), "CHANNEL_FOLLOWS_ITSELF", text))
-    name = truncate(f"{here.guild.name} #{here.channel.name}", NAME_LENGTH).strip()
-    followed = Followed(here.guild.id, here.channel.id, name)
+    name = truncate(f"{scope.guild.name} #{scope.channel.name}", MAX_NAME_LENGTH).strip()
+    followed = FollowedChannel(scope.guild.id, scope.channel.id, name)
     params = {"channel_id": body.webhook_channel_id}
     add = OPERATIONS["add_follower"]
-    return (await call(here.world, add, here.who, params, followed, reason=here.reason)).value
+    return (
+        await dispatch(scope.runtime, add, scope.caller, params, followed, reason=scope.reason)
+    ).value
 
 
 @operation(name="add_follower", needs=P.MANAGE_WEBHOOKS, commits=True)
-async def add_follower(here: InChannel, body: Followed) -> FollowerObject:
+async def add_follower(scope: ChannelScope, body: FollowedChannel) -> FollowerObject:
     """Create the webhook with which this channel follows another, unless there is one.
 
     If the channel follows already, the caller takes the place of the person who set that up.
     """
-    world, channel = here.world, here.channel
-    if channel.type not in _TARGETS:
-        raise Refused(WRONG_CHANNEL_TYPE)
-    for before in in_channel(here.snapshot.webhooks.values(), channel.id):
+    runtime, channel = scope.runtime, scope.channel
+    if channel.type not in _TARGET_CHANNEL_TYPES:
+        raise ApiError(WRONG_CHANNEL_TYPE)
+    for before in webhooks_in_channel(scope.snapshot.webhooks.values(), channel.id):
         if before.source_channel_id == body.channel_id:
-            webhook = replace(before, user_id=here.who.user_id)
+            webhook = replace(before, user_id=scope.caller.user_id)
             if webhook != before:
-                await here.commit(save=[webhook], tell=[WebhooksUpdate(channel.id)])
+                await scope.commit(save=[webhook], events=[WebhooksUpdate(channel.id)])
             return FollowerObject(channel_id=str(body.channel_id), webhook_id=str(webhook.id))
-    require_room(here, channel)
-    if len(here.snapshot.webhooks) >= MOST_IN_GUILD:
-        raise Refused(MAX_GUILD_WEBHOOKS)
-    icon = await world.directory.asset(f"icons/{body.guild_id}")
+    require_can_add_webhook(scope, channel)
+    if len(scope.snapshot.webhooks) >= MAX_WEBHOOKS_PER_GUILD:
+        raise ApiError(MAX_GUILD_WEBHOOKS)
+    icon = await runtime.metadata.asset(f"icons/{body.guild_id}")
     webhook = Webhook(
-        id=world.make_id(),
-        guild_id=here.guild.id,
+        id=runtime.make_id(),
+        guild_id=scope.guild.id,
         channel_id=channel.id,
         name=body.name,
         token_hash=b"",  # No token has this hash.
         sealed_token=b"",
         avatar=icon and icon.hash,
-        user_id=here.who.user_id,
+        user_id=scope.caller.user_id,
         source_guild_id=body.guild_id,
         source_channel_id=body.channel_id,
     )
-    await here.commit(
+    await scope.commit(
         save=[webhook],
-        beside=[asset_of(webhook, icon.hash, icon.blob, icon.type)] if icon and icon.hash else [],
+        store_only=[build_avatar_asset(webhook, icon.hash, icon.blob, icon.type)]
+        if icon and icon.hash
+        else [],
         audit=[webhook_audit(None, webhook)],
-        tell=[WebhooksUpdate(channel.id)],
+        events=[WebhooksUpdate(channel.id)],
     )
     reference = MessageReference(body.channel_id, 0, body.guild_id)
     await write_system_message(
-        here, MessageType.CHANNEL_FOLLOW_ADD, content=body.name, reference=reference
+        scope, MessageType.CHANNEL_FOLLOW_ADD, content=body.name, reference=reference
     )
     return FollowerObject(channel_id=str(body.channel_id), webhook_id=str(webhook.id))
 
@@ -124,34 +137,35 @@ async def add_follower(here: InChannel, body: Followed) -> FollowerObject:
 @operation(
     "GET", "/channels/{channel_id}/followers", needs=P.MANAGE_WEBHOOKS, rate=Rate(10, per=10)
 )
-async def list_channel_followers(here: InChannel) -> list[ListedFollowerObject]:
+async def list_channel_followers(scope: ChannelScope) -> list[ListedFollowerObject]:
     """Return the guilds that follow a channel, each with the person who set that up."""
-    world = here.world
-    webhooks = await world.directory.followers(here.channel.id)
-    await world.load_users(webhook.user_id for webhook in webhooks if webhook.user_id)
-    await world.load_homes({webhook.guild_id for webhook in webhooks})
+    runtime = scope.runtime
+    webhooks = await runtime.metadata.list_followers(scope.channel.id)
+    await runtime.load_users(webhook.user_id for webhook in webhooks if webhook.user_id)
+    await runtime.load_aggregates({webhook.guild_id for webhook in webhooks})
     return [
         ListedFollowerObject(
             webhook_id=str(webhook.id),
             guild=SourceGuildObject(str(guild.id), guild.name, guild.icon),
-            user=user_object(world.user(webhook.user_id or 0)),
-            paused=await source_of(world, here.snapshot, webhook) is None,
+            user=user_object(runtime.user(webhook.user_id or 0)),
+            paused=await get_followed_channel(runtime, scope.snapshot, webhook) is None,
         )
         for webhook in webhooks
-        if (target := (await world.home(webhook.guild_id)).snapshot) and (guild := target.guild)
+        if (target := (await runtime.load_aggregate(webhook.guild_id)).snapshot)
+        and (guild := target.guild)
     ]
 
 
 @operation("DELETE", "/channels/{channel_id}/followers/{webhook_id}", needs=P.MANAGE_WEBHOOKS)
-async def delete_channel_follower(here: InChannel, webhook_id: int) -> None:
+async def delete_channel_follower(scope: ChannelScope, webhook_id: int) -> None:
     """Remove a follower of a channel. Its earlier copies stay."""
-    followers = await here.world.directory.followers(here.channel.id)
+    followers = await scope.runtime.metadata.list_followers(scope.channel.id)
     webhook = next((follower for follower in followers if follower.id == webhook_id), None)
     if webhook is None:
-        raise Refused(UNKNOWN_WEBHOOK)
-    await revoke_webhook(here.world, webhook)
-    change = Change("followers", len(followers), len(followers) - 1)
-    await here.write_audit(Audit(AuditAction.CHANNEL_UPDATE, here.channel.id, [change]))
+        raise ApiError(UNKNOWN_WEBHOOK)
+    await revoke_webhook(scope.runtime, webhook)
+    change = FieldChange("followers", len(followers), len(followers) - 1)
+    await scope.write_audit(AuditDraft(AuditAction.CHANNEL_UPDATE, scope.channel.id, [change]))
 
 
 @operation(
@@ -160,41 +174,41 @@ async def delete_channel_follower(here: InChannel, webhook_id: int) -> None:
     needs=P.SEND_MESSAGES,
     commits=True,
 )
-async def crosspost_message(here: InMessages, message_id: int) -> MessageObject:
+async def crosspost_message(scope: MessageScope, message_id: int) -> MessageObject:
     """Publish a message to the channel's followers. Those of others need MANAGE_MESSAGES."""
-    world = here.world
-    if here.channel.type != ChannelType.GUILD_ANNOUNCEMENT:
-        raise Refused(WRONG_CHANNEL_TYPE)
-    message = message_of(here, message_id)
-    _check_publishing(here, message)
-    world.require_log_room()
-    here.limit("publish", PUBLISH_RATE)
+    runtime = scope.runtime
+    if scope.channel.type != ChannelType.GUILD_ANNOUNCEMENT:
+        raise ApiError(WRONG_CHANNEL_TYPE)
+    message = require_message(scope, message_id)
+    _require_publishable(scope, message)
+    runtime.require_log_space()
+    scope.rate_limit("publish", PUBLISH_RATE)
     copies = [
         Crosspost(
             message_id=message_id,
             webhook_id=webhook.id,
-            source_channel_id=here.channel.id,
+            source_channel_id=scope.channel.id,
             channel_id=webhook.channel_id,
-            after_id=world.make_id(),
+            after_id=runtime.make_id(),
         )
-        for webhook in await world.directory.followers(here.channel.id)
-        if await source_of(world, here.snapshot, webhook) is not None
+        for webhook in await runtime.metadata.list_followers(scope.channel.id)
+        if await get_followed_channel(runtime, scope.snapshot, webhook) is not None
     ]
     # The rows come first. They do nothing until the journal has the message with its flag.
     if copies:
-        await world.write(copies)
-        here.rollback.append(partial(world.write, [], copies))
-    await load_named(world, [message, referenced_by(here, message)])
-    before = message_of(here, message_id)
+        await runtime.write(copies)
+        scope.rollback.append(partial(runtime.write, [], copies))
+    await load_message_users(runtime, [message, get_referenced_message(scope, message)])
+    before = require_message(scope, message_id)
     after = replace(before, flags=before.flags | MessageFlag.CROSSPOSTED)
-    return await send_edit(here, before, after)
+    return await send_edit(scope, before, after)
 
 
-def _check_publishing(here: InChannel, message: Message) -> None:
-    if message.author_id != here.who.user_id:
-        here.require(P.MANAGE_MESSAGES)
+def _require_publishable(scope: ChannelScope, message: Message) -> None:
+    if message.author_id != scope.caller.user_id:
+        scope.require(P.MANAGE_MESSAGES)
     if message.flags & MessageFlag.CROSSPOSTED:
-        raise Refused(ALREADY_CROSSPOSTED)
-    unfit = MessageFlag.IS_CROSSPOST | MessageFlag.HAS_SNAPSHOT | MessageFlag.LOADING
-    if message.type not in WRITTEN or message.poll or message.flags & unfit:
-        raise Refused(INVALID_MESSAGE_TYPE)
+        raise ApiError(ALREADY_CROSSPOSTED)
+    excluded_flags = MessageFlag.IS_CROSSPOST | MessageFlag.HAS_SNAPSHOT | MessageFlag.LOADING
+    if message.type not in USER_MESSAGE_TYPES or message.poll or message.flags & excluded_flags:
+        raise ApiError(INVALID_MESSAGE_TYPE)

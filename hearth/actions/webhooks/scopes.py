@@ -9,18 +9,18 @@ from hearth.core.errors import (
     MISSING_PERMISSIONS,
     UNKNOWN_CHANNEL,
     UNKNOWN_WEBHOOK,
-    Refused,
+    ApiError,
 )
-from hearth.core.models.channels import Channel, OverwriteType
-from hearth.core.models.guilds import Snapshot
-from hearth.core.models.webhooks import ThreadQuery, Webhook
+from hearth.core.guilds.channels import Channel, OverwriteType
+from hearth.core.guilds.models import Snapshot
 from hearth.core.operations import Principal
-from hearth.core.permissions import P, resolve
-from hearth.world.home import Home
-from hearth.world.scopes import InChannel, Open, Params
-from hearth.world.world import World
+from hearth.core.permissions import P, resolve_permissions
+from hearth.core.webhooks.models import ThreadQuery, Webhook
+from hearth.runtime.aggregate import Aggregate
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import ChannelScope, Params, PublicScope
 
-GRANTED = (
+WEBHOOK_PERMISSIONS = (
     P.VIEW_CHANNEL
     | P.SEND_MESSAGES
     | P.SEND_TTS_MESSAGES
@@ -32,35 +32,36 @@ GRANTED = (
 """The permissions that a webhook has in every channel."""
 
 
-def permissions_of_webhooks(snapshot: Snapshot, channel: Channel) -> int:
-    """Return `GRANTED`, with MENTION_EVERYONE if the channel gives it to the role @everyone.
+def get_webhook_permissions(snapshot: Snapshot, channel: Channel) -> int:
+    """Return `WEBHOOK_PERMISSIONS`, with MENTION_EVERYONE if the channel gives it to the role
+    @everyone.
 
     It does not matter whether this role can see the channel or write in it.
     """
-    everyone = snapshot.the_guild.id
+    everyone = snapshot.required_guild.id
     bits = snapshot.roles[everyone].permissions
-    for each in channel.overwrites:
-        if each.id == everyone and each.type == OverwriteType.ROLE:
-            bits = bits & ~each.deny | each.allow
-    return GRANTED | bits & P.MENTION_EVERYONE
+    for overwrite in channel.overwrites:
+        if overwrite.id == everyone and overwrite.type == OverwriteType.ROLE:
+            bits = bits & ~overwrite.deny | overwrite.allow
+    return WEBHOOK_PERMISSIONS | bits & P.MENTION_EVERYONE
 
 
-def is_beyond_cap(here: InChannel, webhook: Webhook) -> bool:
+def exceeds_bot_cap(scope: ChannelScope, webhook: Webhook) -> bool:
     """Return whether a capped bot created a webhook, and could not create it here any more."""
-    snapshot = here.snapshot
-    if webhook.user_id not in snapshot.integrations or not snapshot.the_guild.bots_capped:
+    snapshot = scope.snapshot
+    if webhook.user_id not in snapshot.integrations or not snapshot.required_guild.bots_capped:
         return False
-    bot, now = snapshot.members.get(webhook.user_id), here.world.wall_ms()
-    return not (bot and resolve(snapshot, bot, here.channel, now) & P.MANAGE_WEBHOOKS)
+    bot, now = snapshot.members.get(webhook.user_id), scope.runtime.wall_ms()
+    return not (bot and resolve_permissions(snapshot, bot, scope.channel, now) & P.MANAGE_WEBHOOKS)
 
 
 @lru_cache(1)
-def token_hash(token: str) -> bytes:
+def hash_webhook_token(token: str) -> bytes:
     """Return the hash by which a token is checked. Each call checks its token twice."""
     return hashlib.sha256(token.encode(errors="replace")).digest()
 
 
-class OfWebhook(InChannel):
+class WebhookScope(ChannelScope):
     """For those who may see the channel of the webhook `webhook_id`."""
 
     __slots__ = ("webhook",)
@@ -68,73 +69,77 @@ class OfWebhook(InChannel):
     webhook: Webhook
 
     @classmethod
-    async def place(cls, world: World, who: Principal, params: Params) -> int:
+    async def locate(cls, runtime: Runtime, caller: Principal, params: Params) -> int:
         webhook_id = int(params["webhook_id"])
-        key = world.webhooks.guilds.get(webhook_id) or await world.webhooks.guild_of(webhook_id)
+        key = runtime.webhooks.guilds.get(webhook_id) or await runtime.webhooks.guild_of(webhook_id)
         if key is None:
-            raise Refused(UNKNOWN_WEBHOOK)
+            raise ApiError(UNKNOWN_WEBHOOK)
         return key
 
-    def admit(self) -> None:
-        self.webhook = _named(self.home, self.params)
+    def authorize(self) -> None:
+        self.webhook = _get_webhook(self.aggregate, self.params)
         self.params = {**self.params, "channel_id": self.webhook.channel_id}
-        super().admit()
+        super().authorize()
 
 
-class TokenInPath(Open):
+class PathTokenScope(PublicScope):
     """For callers with the token `webhook_token`. The header Authorization does not count."""
 
     token_in_path = True
 
 
-class ByWebhook(OfWebhook, TokenInPath):
+class WebhookTokenScope(WebhookScope, PathTokenScope):
     """For callers with the token of the webhook. The caller is the webhook itself."""
 
     _thread_id = 0
 
     @classmethod
-    def counted_as(cls, home: Home, who: Principal, params: Params) -> Principal:
+    def rate_limit_principal(
+        cls, aggregate: Aggregate, caller: Principal, params: Params
+    ) -> Principal:
         # The ID of a webhook is in each of its messages. Wrong tokens must not use up its limit.
         try:
-            return Principal(kind="webhook", user_id=_proven(home, params).id)
-        except Refused:
-            return who
+            return Principal(kind="webhook", user_id=_authenticate_webhook(aggregate, params).id)
+        except ApiError:
+            return caller
 
-    def admit(self) -> None:
-        self.webhook = webhook = _proven(self.home, self.params)
-        assert self.home.snapshot is not None
-        self.who = Principal(kind="webhook", user_id=webhook.id)
-        self.snapshot, self.member = self.home.snapshot, None
+    def authorize(self) -> None:
+        self.webhook = webhook = _authenticate_webhook(self.aggregate, self.params)
+        assert self.aggregate.snapshot is not None
+        self.caller = Principal(kind="webhook", user_id=webhook.id)
+        self.snapshot, self.member = self.aggregate.snapshot, None
         self.channel = self.snapshot.channels[webhook.channel_id]
-        self._permissions = permissions_of_webhooks(self.snapshot, self.channel)
+        self._permissions = get_webhook_permissions(self.snapshot, self.channel)
         if self._thread_id:
             thread = self.snapshot.thread(self._thread_id)
             if thread is None or thread.channel.parent_id != webhook.channel_id:
-                raise Refused(UNKNOWN_CHANNEL)
+                raise ApiError(UNKNOWN_CHANNEL)
             self.channel = thread.channel
-        if is_beyond_cap(self, webhook):
-            raise Refused(MISSING_PERMISSIONS)
+        if exceeds_bot_cap(self, webhook):
+            raise ApiError(MISSING_PERMISSIONS)
 
     async def enter_thread(self, query: ThreadQuery) -> None:
         """Go on in the thread of the webhook's channel that a query names, if it names one."""
         if query.thread_id:
-            await self.world.threads.load(self.home, query.thread_id)
+            await self.runtime.archived_threads.load(self.aggregate, query.thread_id)
             self._thread_id = query.thread_id
-            self.admit()
+            self.authorize()
 
 
-def _named(home: Home, params: Params) -> Webhook:
+def _get_webhook(aggregate: Aggregate, params: Params) -> Webhook:
     """Return the webhook that the path names."""
-    snapshot = home.snapshot
+    snapshot = aggregate.snapshot
     webhook = None if snapshot is None else snapshot.webhooks.get(int(params["webhook_id"]))
     if webhook is None:
-        raise Refused(UNKNOWN_WEBHOOK)
+        raise ApiError(UNKNOWN_WEBHOOK)
     return webhook
 
 
-def _proven(home: Home, params: Params) -> Webhook:
+def _authenticate_webhook(aggregate: Aggregate, params: Params) -> Webhook:
     """Return the webhook that the path names, if the path has its token."""
-    webhook = _named(home, params)
-    if not hmac.compare_digest(webhook.token_hash, token_hash(str(params["webhook_token"]))):
-        raise Refused(INVALID_WEBHOOK_TOKEN)
+    webhook = _get_webhook(aggregate, params)
+    if not hmac.compare_digest(
+        webhook.token_hash, hash_webhook_token(str(params["webhook_token"]))
+    ):
+        raise ApiError(INVALID_WEBHOOK_TOKEN)
     return webhook

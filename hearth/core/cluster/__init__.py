@@ -1,1 +1,1 @@
-"""Rules for several machines that form one server: which of them run, and which one owns what."""
+"""Cluster membership and leader election as pure state machines."""

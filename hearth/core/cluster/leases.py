@@ -1,6 +1,6 @@
 """Leases: a node may own slots as long as a majority of voters renews its lease.
 
-A slot is a part of all homes. The database says which holder has a slot, and in which epoch.
+A slot is a part of all aggregates. The database says which holder has a slot, and in which epoch.
 Another node takes the slot by raising the epoch, after a majority has confirmed that the holder's
 lease is over. Messages therefore need the voters, but not the database.
 `docs/decisions/0049-nodes.md` says why no slot has two owners.
@@ -11,7 +11,7 @@ from enum import IntEnum
 
 from msgspec import Struct
 
-from hearth.core.cluster.nodes import Address
+from hearth.core.cluster.nodes import NodeAddress
 
 RENEW_S = 0.5
 """Time between two renewals."""
@@ -28,14 +28,14 @@ SILENT_S = 3.0
 ANSWER_S = 1.0
 """Time within which the voters must confirm the end of a lease."""
 
-MOST_VOTERS = 5
+MAX_VOTERS = 5
 
 
 class Voters(Struct, frozen=True, array_like=True):
     """The nodes that vote. Each change raises `n`, and adds or removes one node."""
 
     n: int
-    addresses: tuple[Address, ...]
+    addresses: tuple[NodeAddress, ...]
 
     @property
     def majority(self) -> int:
@@ -79,7 +79,7 @@ class Voter:
     of no lease until each holder had time to ask for a renewal.
     """
 
-    def __init__(self, address: Address, now: float) -> None:
+    def __init__(self, address: NodeAddress, now: float) -> None:
         self._address = address
         self._began = self._votes_since = now
         self._voters = Voters(0, ())
@@ -121,10 +121,10 @@ class Ballot(Struct):
 
     question: Question
     sent: float
-    yes: set[Address]
+    yes: set[NodeAddress]
 
 
-Asked = list[tuple[Address, Question]]
+Asked = list[tuple[NodeAddress, Question]]
 """Questions, and where to send them."""
 
 
@@ -221,7 +221,7 @@ class Lease:
         self._ballots[self._number] = Ballot(question, now, set())
         return [(address, question) for address in self.voters.addresses]
 
-    def receive(self, now: float, source: Address, vote: Vote) -> Question | None:
+    def receive(self, now: float, source: NodeAddress, vote: Vote) -> Question | None:
         """Count a vote. Return its question if a majority has just agreed to END or SETTLE.
 
         The database may then give slots to this node, or change the voters, but only if its voters
@@ -248,7 +248,7 @@ class Lease:
         return question if question.wish is not Wish.RENEW and in_time and known else None
 
 
-def better(voters: Voters, running: Sequence[Address]) -> Voters | None:
+def better(voters: Voters, running: Sequence[NodeAddress]) -> Voters | None:
     """Return voters that survive more failures, after one change; None if there are none.
 
     `voters` are those that agreed to SETTLE.
@@ -256,7 +256,7 @@ def better(voters: Voters, running: Sequence[Address]) -> Voters | None:
     """
     present = voters.addresses
     least = 3 if len(present) >= 3 else 1
-    size = max(min(MOST_VOTERS, len(running)) - 1 | 1, least)
+    size = max(min(MAX_VOTERS, len(running)) - 1 | 1, least)
     spare = [each for each in running if each not in present]
     lost = [each for each in present if each not in running]
     if spare and (len(present) < size or (lost and len(present) == size)):

@@ -15,7 +15,7 @@ OLDEST_VERSION, NEWEST_VERSION = 1, 1
 """The formats of packets and links that this program understands."""
 
 
-class Address(NamedTuple):
+class NodeAddress(NamedTuple):
     """The IP address and port of a node, for datagrams and for links."""
 
     host: str
@@ -27,16 +27,16 @@ class Node(Struct, frozen=True, array_like=True):
 
     id: int
     name: str
-    address: Address
+    address: NodeAddress
     oldest: int = OLDEST_VERSION
     newest: int = NEWEST_VERSION
 
-    def understands(self, other: "Node") -> bool:
+    def is_compatible(self, other: "Node") -> bool:
         """Return whether the two nodes have a version in common."""
         return self.oldest <= other.newest and other.oldest <= self.newest
 
 
-class State(IntEnum):
+class NodeState(IntEnum):
     """The state of a node. Of two reports with the same incarnation, the greater state counts."""
 
     ALIVE = 0
@@ -47,27 +47,27 @@ class State(IntEnum):
     """The node ended in order."""
 
     @property
-    def runs(self) -> bool:
+    def is_running(self) -> bool:
         """Return whether the node may still run."""
-        return self < State.DEAD
+        return self < NodeState.DEAD
 
 
-class Report(Struct, frozen=True, array_like=True):
+class NodeReport(Struct, frozen=True, array_like=True):
     """The state of a node. Only the node itself raises its incarnation, to deny its death."""
 
     node: Node
-    state: State = State.ALIVE
+    state: NodeState = NodeState.ALIVE
     incarnation: int = 0
     able: bool = False
     """Whether the node could serve people. Nodes of earlier versions do not say so."""
 
     @property
-    def age(self) -> tuple[int, State, bool]:
+    def sort_key(self) -> tuple[int, NodeState, bool]:
         """Return a key that is greater for newer reports about the same node."""
         return self.incarnation, self.state, self.able
 
 
-class Kind(IntEnum):
+class PacketKind(IntEnum):
     """The meaning of a packet."""
 
     PING = 0
@@ -85,20 +85,20 @@ class Kind(IntEnum):
     """The second report names the node because of which the sender of JOIN cannot be a member."""
 
 
-class Packet(Struct, frozen=True, array_like=True, tag=0):
+class GossipPacket(Struct, frozen=True, array_like=True, tag=0):
     """One datagram between two nodes. The first report is about the sender."""
 
-    kind: Kind
+    kind: PacketKind
     number: int
     """Joins an answer to its question."""
-    reports: Annotated[list[Report], Meta(min_length=1)]
+    reports: Annotated[list[NodeReport], Meta(min_length=1)]
     digest: int = 0
     """The IDs of all nodes that run, joined by XOR. Equal views have equal digests."""
     about: int = 0
     """The ID of the node that ASK is about."""
 
 
-class Dice(Protocol):
+class RandomSource(Protocol):
     """Random numbers, such as a `random.Random`."""
 
     def random(self) -> float:

@@ -3,10 +3,10 @@
 from msgspec import Struct
 
 STATUS_SOCKET = "cluster.sock"
-"""Name of the socket in the data directory where a node tells its `Status` as JSON."""
+"""Name of the socket in the data directory where a node tells its `ClusterStatus` as JSON."""
 
 
-class Work(Struct, frozen=True):
+class NodeLoad(Struct, frozen=True):
     """The tasks and the load of a node, as it tells them itself."""
 
     roles: tuple[str, ...]
@@ -22,7 +22,7 @@ class Work(Struct, frozen=True):
     """Checksums of the node's settings for previews and for notifications, if it does jobs."""
 
 
-class Seen(Struct, frozen=True):
+class NodeStatus(Struct, frozen=True):
     """A node that runs."""
 
     name: str
@@ -31,16 +31,16 @@ class Seen(Struct, frozen=True):
     """Whether this node helps to decide which one is the owner."""
     able: bool = True
     """Whether this node could be the owner now."""
-    work: Work | None = None
+    work: NodeLoad | None = None
     """None if the node accepts no link."""
 
 
-class Status(Struct, frozen=True):
+class ClusterStatus(Struct, frozen=True):
     """The cluster as one node sees it. Addresses are as in the settings."""
 
     name: str
     address: str
-    nodes: list[Seen]
+    nodes: list[NodeStatus]
     """All nodes that run, with the asked one."""
     lost_voters: list[str]
     """The addresses of nodes that vote, but do not run."""

@@ -1,1 +1,1 @@
-"""Gateway events, one file per subject."""
+"""The base class and registry of gateway events. Each subject defines its own events."""

@@ -9,10 +9,10 @@ from typing import Any, ClassVar, Literal, Protocol, TypeVar
 
 from msgspec import Struct
 
-from hearth.core.models.attachments import Attachment, AttachmentObject
-from hearth.core.models.guilds import Snapshot
-from hearth.core.models.members import Member
-from hearth.core.models.users import User
+from hearth.core.guilds.members import Member
+from hearth.core.guilds.models import Snapshot
+from hearth.core.messages.files.attachments import Attachment, AttachmentObject
+from hearth.core.users.models import User
 
 
 class Intent(IntFlag):
@@ -49,25 +49,25 @@ KNOWN_INTENTS = (1 << 28) - 1
 
 PRIVILEGED_INTENTS = Intent.GUILD_MEMBERS | Intent.GUILD_PRESENCES | Intent.MESSAGE_CONTENT
 
-Audience = Literal["guild", "channel", "messages", "user", "place"]
+AudienceKind = Literal["guild", "channel", "messages", "user", "place"]
 """All members of a guild, those who see a channel, those who read its messages, or one user.
 
 A place is a channel if the event has one, and the guild if its `channel_id` is 0.
 """
 
-ALWAYS = 1 << 62
+NO_INTENT_REQUIRED = 1 << 62
 """A bit in the intents of every session, for events that need no intent."""
 
-PEOPLE = 1 << 61
+USERS_ONLY_INTENT = 1 << 61
 """A bit in the intents of people's sessions only, for events that bots never get."""
 
-CONTENT = int(Intent.MESSAGE_CONTENT)
+CONTENT_INTENT = int(Intent.MESSAGE_CONTENT)
 
-EVERYTHING = ALWAYS | PEOPLE | ALL_INTENTS
+USER_INTENTS = NO_INTENT_REQUIRED | USERS_ONLY_INTENT | ALL_INTENTS
 """The intents of a person's session."""
 
 
-class Context(Protocol):
+class EventContext(Protocol):
     """The data that an event is encoded with: the guild's snapshot and the loaded users."""
 
     @property
@@ -83,7 +83,7 @@ class Context(Protocol):
         """Return the ID of a channel's newest message."""
         ...
 
-    def files(
+    def sign_attachments(
         self, channel_id: int, attachments: Sequence[Attachment]
     ) -> tuple[AttachmentObject, ...]:
         """Return attachments with URLs that are valid for a day."""
@@ -102,10 +102,10 @@ class Event(Struct, gc=False):
     """One event for sessions. `@event` sets the class variables."""
 
     name: ClassVar[str] = ""
-    intent: ClassVar[int] = ALWAYS
-    direct: ClassVar[int] = PEOPLE
+    intent: ClassVar[int] = NO_INTENT_REQUIRED
+    direct: ClassVar[int] = USERS_ONLY_INTENT
     """The intent that private channels need instead of `intent`."""
-    to: ClassVar[Audience] = "guild"
+    to: ClassVar[AudienceKind] = "guild"
     needs: ClassVar[int] = 0
     small: ClassVar[bool] = False
     """Whether people in guilds above 250 members get only events about themselves."""
@@ -116,7 +116,8 @@ class Event(Struct, gc=False):
     own: ClassVar[bool] = False
     """Whether the user that the event is about needs no intent."""
     content: ClassVar[bool] = False
-    """Whether sessions without MESSAGE_CONTENT get `blank`, unless the event concerns their user.
+    """Whether sessions without MESSAGE_CONTENT get `redacted_data`, unless the event concerns their
+    user.
     """
 
     @property
@@ -134,7 +135,7 @@ class Event(Struct, gc=False):
         """The guild whose shard gets an event for one bot. 0 means the first shard."""
         return 0
 
-    def visible_to(self, snapshot: Snapshot, member: Member) -> bool:
+    def is_visible_to(self, snapshot: Snapshot, member: Member) -> bool:
         """Return whether a member who has the permission `needs` may get this very event."""
         return True
 
@@ -142,20 +143,20 @@ class Event(Struct, gc=False):
         """Return whether a bot may read the content without the intent."""
         return False
 
-    def data(self, at: Context) -> Any:
+    def data(self, context: EventContext) -> Any:
         """Return the event's `d`."""
         raise NotImplementedError
 
-    def blank(self, at: Context) -> Any:
+    def redacted_data(self, context: EventContext) -> Any:
         """Return `d` without the content that MESSAGE_CONTENT protects."""
-        return self.data(at)
+        return self.data(context)
 
-    def concerned(self, at: Context, user_id: int) -> Any:
+    def data_for_bot(self, context: EventContext, user_id: int) -> Any:
         """Return `d` for a bot without MESSAGE_CONTENT that the event concerns."""
-        return self.data(at)
+        return self.data(context)
 
 
-_DIRECT = {
+_DM_INTENTS = {
     int(Intent.GUILD_MESSAGES): int(Intent.DIRECT_MESSAGES),
     int(Intent.GUILD_MESSAGE_REACTIONS): int(Intent.DIRECT_MESSAGE_REACTIONS),
     int(Intent.GUILD_MESSAGE_TYPING): int(Intent.DIRECT_MESSAGE_TYPING),
@@ -171,9 +172,9 @@ E = TypeVar("E", bound=type[Event])
 def event(
     name: str,
     *,
-    intent: int = ALWAYS,
+    intent: int = NO_INTENT_REQUIRED,
     direct: int | None = None,
-    to: Audience = "guild",
+    to: AudienceKind = "guild",
     needs: int = 0,
     small: bool = False,
     followed: bool = False,
@@ -189,7 +190,9 @@ def event(
 
     def declare(kind: E) -> E:
         kind.name, kind.intent, kind.to = name, int(intent), to
-        kind.direct = _DIRECT.get(int(intent), PEOPLE) if direct is None else int(direct)
+        kind.direct = (
+            _DM_INTENTS.get(int(intent), USERS_ONLY_INTENT) if direct is None else int(direct)
+        )
         kind.needs, kind.small, kind.content = needs, small, content
         kind.to_others, kind.own, kind.followed = to_others, own, followed
         EVENTS[name] = kind
@@ -198,13 +201,13 @@ def event(
     return declare
 
 
-def guild_id_of(at: Context) -> int:
+def guild_id_of(context: EventContext) -> int:
     """Return the ID of the guild that an event is about."""
-    assert at.snapshot is not None
-    return at.snapshot.the_guild.id
+    assert context.snapshot is not None
+    return context.snapshot.required_guild.id
 
 
-def of_guild(at: Context) -> dict[str, str]:
+def guild_id_field(context: EventContext) -> dict[str, str]:
     """Return the `guild_id` of an event in a channel, or nothing for a private channel."""
-    guild = None if at.snapshot is None else at.snapshot.guild
+    guild = None if context.snapshot is None else context.snapshot.guild
     return {} if guild is None else {"guild_id": str(guild.id)}

@@ -1,1 +1,1 @@
-"""Pure rules and data types of imports and of the export of a community."""
+"""Models and conversion rules for guild imports and exports."""

@@ -38,7 +38,7 @@ class ForeignBan(Struct, kw_only=True, omit_defaults=True):
 
 
 class ForeignColors(Struct, kw_only=True, omit_defaults=True):
-    """The further colours of a role with a gradient."""
+    """The further colors of a role with a gradient."""
 
     secondary_color: int | None = None
     tertiary_color: int | None = None
@@ -79,7 +79,7 @@ class ForeignTag(Struct, kw_only=True, omit_defaults=True):
     emoji_name: str | None = None
 
 
-class ForeignChoice(Struct, kw_only=True, omit_defaults=True):
+class ForeignDefaultReaction(Struct, kw_only=True, omit_defaults=True):
     """The emoji that a forum offers under each post."""
 
     emoji_id: int | None = None
@@ -117,7 +117,7 @@ class ForeignChannel(Struct, kw_only=True, omit_defaults=True):
     available_tags: list[ForeignTag] = []
     default_auto_archive_duration: int | None = None
     default_thread_rate_limit_per_user: int | None = None
-    default_reaction_emoji: ForeignChoice | None = None
+    default_reaction_emoji: ForeignDefaultReaction | None = None
     default_sort_order: int | None = None
     default_forum_layout: int | None = None
     default_tag_setting: str | None = None
@@ -229,7 +229,7 @@ class ForeignMessage(Struct, kw_only=True, omit_defaults=True, gc=False):
     """A message. Its ID gives its time, and its `content` is Discord's Markdown.
 
     `embeds`, `components`, `poll` and `message_snapshots` have the forms of Discord's replies.
-    A picture in them is copied if it has a `file_url` beside its `url`, or an `icon_file_url`.
+    An image in them is copied if it has a `file_url` beside its `url`, or an `icon_file_url`.
     Empty lists as defaults would start the garbage collector for every page, and delay posts.
     """
 
@@ -268,7 +268,7 @@ class ForeignMessage(Struct, kw_only=True, omit_defaults=True, gc=False):
     """Whether the source has made it up, to open a thread. Reports do not count it."""
 
 
-class Loss(Struct, frozen=True, kw_only=True):
+class ImportLoss(Struct, frozen=True, kw_only=True):
     """Something that does not come over.
 
     `reason` is a key that screens and commands put into words. `subject` names the file or channel.
@@ -279,7 +279,7 @@ class Loss(Struct, frozen=True, kw_only=True):
     count: int = 1
 
 
-class Survey(Struct, kw_only=True):
+class SourceSurvey(Struct, kw_only=True):
     """The result of looking at a source, before anything is written."""
 
     guild: ForeignGuild
@@ -292,9 +292,9 @@ class Survey(Struct, kw_only=True):
     file_bytes: int = 0
     """The size of the attachments. A shared file counts once for each message."""
     stored_bytes: int | None = None
-    """The size of all different files and pictures, if the source knows it."""
+    """The size of all different files and images, if the source knows it."""
     exact: bool = True
     """False if the numbers of messages and files are estimates."""
     waiting_s: float = 0.0
     """The expected time that the source itself takes, such as for its rate limits."""
-    losses: list[Loss] = []
+    losses: list[ImportLoss] = []

@@ -5,25 +5,25 @@ from collections.abc import Iterable
 
 from msgspec.structs import astuple, replace
 
-from hearth.core.imports.foreign import Loss, Survey
-from hearth.core.imports.state import Counts, Import, State
-from hearth.core.models.imports import Step
+from hearth.core.imports.foreign import ImportLoss, SourceSurvey
+from hearth.core.imports.forms import ImportAction
+from hearth.core.imports.models import ImportCounts, ImportRun, ImportStatus
 
 MESSAGES_PER_S, FILES_PER_S, FILE_BYTES_PER_S = 2_000, 20, 10_000_000
 """The speeds that the check expects."""
 
-MESSAGE_BYTES, TEXT_COPIES = 400, 4
+MESSAGE_BYTES, TEXT_OVERHEAD_FACTOR = 400, 4
 """Disk space of a message in log and search index: these bytes, and this multiple of its text."""
 
-MOST_SUBJECTS = 100
+MAX_SUBJECTS = 100
 """Subjects that a report names for one reason. Further losses are counted without a subject."""
 
-SUBJECT_CHARACTERS = 200
+MAX_SUBJECT_LENGTH = 200
 
 _NOT_SAVED = "dce_files_not_saved"
 """The reason that advises to export with --media. Only the check sees it."""
 
-_MET_AS = {
+_EQUIVALENT_REASONS = {
     _NOT_SAVED: "file_not_in_source",
     "file_not_in_export": "file_not_in_source",
     "slack_files_hidden": "file_not_in_source",
@@ -31,38 +31,40 @@ _MET_AS = {
 }
 """Reasons of a check, each with the reason under which the import counts the same files."""
 
-_STEPS: dict[str, list[Step]] = {
-    State.CHECKING: ["discard"],
-    State.CHECKED: ["start", "discard"],
-    State.FAILED: ["discard"],
-    State.RUNNING: ["pause", "undo"],
-    State.FOLLOWING: ["finish", "pause", "undo"],
-    State.PAUSED: ["resume", "finish", "undo"],
-    State.STOPPED: ["resume", "finish", "undo"],
-    State.DONE: ["undo"],
-    State.UNDONE: ["discard"],
+_STEPS_BY_STATE: dict[str, list[ImportAction]] = {
+    ImportStatus.CHECKING: ["discard"],
+    ImportStatus.CHECKED: ["start", "discard"],
+    ImportStatus.FAILED: ["discard"],
+    ImportStatus.RUNNING: ["pause", "undo"],
+    ImportStatus.FOLLOWING: ["finish", "pause", "undo"],
+    ImportStatus.PAUSED: ["resume", "finish", "undo"],
+    ImportStatus.STOPPED: ["resume", "finish", "undo"],
+    ImportStatus.DONE: ["undo"],
+    ImportStatus.UNDONE: ["discard"],
 }
 
 
-def steps_of(run: Import) -> list[Step]:
+def available_steps(run: ImportRun) -> list[ImportAction]:
     """Return the steps that an operator can take now. A later run has no undo of its own."""
-    barred = {"undo": run.again, "resume": run.reason == "community_deleted"}
-    return [step for step in _STEPS.get(run.state, []) if not barred.get(step)]
+    blocked = {"undo": run.is_reimport, "resume": run.reason == "community_deleted"}
+    return [step for step in _STEPS_BY_STATE.get(run.state, []) if not blocked.get(step)]
 
 
-def duration_s(survey: Survey) -> int:
+def estimate_duration_s(survey: SourceSurvey) -> int:
     """Return the expected time of an import."""
     writing_s = sum(survey.messages.values()) / MESSAGES_PER_S
     files_s = survey.files / FILES_PER_S + survey.file_bytes / FILE_BYTES_PER_S
     return int(max(writing_s, survey.waiting_s) + files_s) + 1
 
 
-def message_bytes(survey: Survey) -> int:
+def estimate_message_bytes(survey: SourceSurvey) -> int:
     """Return the expected disk space of the messages, without their files."""
-    return sum(survey.messages.values()) * MESSAGE_BYTES + survey.message_bytes * TEXT_COPIES
+    return (
+        sum(survey.messages.values()) * MESSAGE_BYTES + survey.message_bytes * TEXT_OVERHEAD_FACTOR
+    )
 
 
-def percent(run: Import) -> int:
+def percent_done(run: ImportRun) -> int:
     """Return the progress. It is 100 only once everything has come over."""
     if run.fetched_at_ms is not None:
         return 100
@@ -70,60 +72,66 @@ def percent(run: Import) -> int:
     return min(99, 100 * run.messages_read // max(expected, 1))
 
 
-def remaining_s(run: Import) -> int | None:
+def estimate_remaining_s(run: ImportRun) -> int | None:
     """Return the time that a running import still needs, or None if nothing tells it."""
-    if run.state != State.RUNNING or run.checked is None or run.fetched_at_ms is not None:
+    if run.state != ImportStatus.RUNNING or run.checked is None or run.fetched_at_ms is not None:
         return None
-    left = run.checked.counts.messages - run.messages_read
-    if left <= 0:
+    remaining = run.checked.counts.messages - run.messages_read
+    if remaining <= 0:
         return None
     if not run.messages_read:
         return run.checked.duration_s
-    return left * run.worked_ms // (1000 * run.messages_read) + 1
+    return remaining * run.worked_ms // (1000 * run.messages_read) + 1
 
 
-def added(one: Counts, other: Counts) -> Counts:
+def add_counts(one: ImportCounts, other: ImportCounts) -> ImportCounts:
     """Return the sums of two sets of counts."""
     sums = (a + b for a, b in zip(astuple(one), astuple(other), strict=True))
-    return Counts(**dict(zip(Counts.__struct_fields__, sums, strict=True)))
+    return ImportCounts(**dict(zip(ImportCounts.__struct_fields__, sums, strict=True)))
 
 
-def with_losses(
-    known: Iterable[Loss], new: Iterable[Loss], *, repeated: bool = False
-) -> tuple[Loss, ...]:
+def merge_losses(
+    known: Iterable[ImportLoss], new: Iterable[ImportLoss], *, repeated: bool = False
+) -> tuple[ImportLoss, ...]:
     """Return a report with further losses. It has one line for each reason and subject.
 
     `repeated` losses are found again at each resumption, so their counts do not add up.
     """
-    lines = Counter({(each.reason, each.subject): each.count for each in known})
+    lines = Counter({(loss.reason, loss.subject): loss.count for loss in known})
     subjects = Counter(reason for reason, _ in lines)
     more: Counter[tuple[str, str]] = Counter()
-    for each in new:
-        key = each.reason, printable(each.subject)
+    for loss in new:
+        key = loss.reason, sanitize_subject(loss.subject)
         if key not in lines and key not in more:
-            subjects[each.reason] += 1
-            if subjects[each.reason] > MOST_SUBJECTS:
-                key = each.reason, ""
-        more[key] += each.count
+            subjects[loss.reason] += 1
+            if subjects[loss.reason] > MAX_SUBJECTS:
+                key = loss.reason, ""
+        more[key] += loss.count
     merged = lines | more if repeated else lines + more
-    return tuple(Loss(reason=r, subject=s, count=count) for (r, s), count in merged.items())
+    return tuple(ImportLoss(reason=r, subject=s, count=count) for (r, s), count in merged.items())
 
 
-def report_of(run: Import) -> tuple[Loss, ...]:
+def build_loss_report(run: ImportRun) -> tuple[ImportLoss, ...]:
     """Return all that a started import has left out, also for reasons that only its check saw."""
     if run.started_at_ms is None or run.checked is None:
         return ()
-    losses, same = run.losses, _MET_AS[_NOT_SAVED]
-    causes = {each.reason for each in run.checked.losses if _MET_AS.get(each.reason) == same}
+    losses, same = run.losses, _EQUIVALENT_REASONS[_NOT_SAVED]
+    causes = {
+        loss.reason for loss in run.checked.losses if _EQUIVALENT_REASONS.get(loss.reason) == same
+    }
     if causes == {_NOT_SAVED}:
         losses = [replace(e, reason=_NOT_SAVED) if e.reason == same else e for e in losses]
-    met = {each.reason for each in losses}
+    seen = {loss.reason for loss in losses}
     # With several causes, the import cannot tell them apart. The check's line keeps the advice.
-    met |= {reason for reason, other in _MET_AS.items() if other in met and reason != _NOT_SAVED}
-    foreseen = (each for each in run.checked.losses if each.reason not in met)
-    return tuple(sorted((*losses, *foreseen), key=lambda each: each.reason))
+    seen |= {
+        reason
+        for reason, other in _EQUIVALENT_REASONS.items()
+        if other in seen and reason != _NOT_SAVED
+    }
+    predicted = (loss for loss in run.checked.losses if loss.reason not in seen)
+    return tuple(sorted((*losses, *predicted), key=lambda loss: loss.reason))
 
 
-def printable(text: str) -> str:
+def sanitize_subject(text: str) -> str:
     """Return a foreign name in a form that every database stores."""
-    return text[:SUBJECT_CHARACTERS].replace("\0", "").encode(errors="replace").decode()
+    return text[:MAX_SUBJECT_LENGTH].replace("\0", "").encode(errors="replace").decode()

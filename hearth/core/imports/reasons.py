@@ -185,6 +185,6 @@ REASONS: dict[str, str] = {
 }
 
 
-def sentence(reason: str) -> str:
+def describe_reason(reason: str) -> str:
     """Return the sentence of a reason. A reason of a later version stands for itself."""
     return REASONS.get(reason, reason)

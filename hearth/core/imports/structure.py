@@ -10,9 +10,24 @@ from typing import Any, TypeVar, get_args
 
 from msgspec.structs import replace
 
-from hearth.core.emoji import spelled
+from hearth.core.guilds.channels import (
+    FORUM_TYPES,
+    MAX_CHANNELS_PER_CATEGORY,
+    MAX_FORUM_TOPIC_LENGTH,
+    MAX_GUILD_CHANNELS,
+    MAX_TOPIC_LENGTH,
+    ArchiveMinutes,
+    Channel,
+    ChannelType,
+    Overwrite,
+    OverwriteType,
+    RequestedType,
+    normalize_channel_name,
+)
+from hearth.core.guilds.forms import AfkTimeout, Locale, VerificationLevel
+from hearth.core.guilds.models import Guild, Snapshot
+from hearth.core.guilds.roles import MAX_GUILD_ROLES, Role
 from hearth.core.ids import created_ms
-from hearth.core.imports.fitting import Losses, moment, valid_id, within
 from hearth.core.imports.foreign import (
     ForeignChannel,
     ForeignEmoji,
@@ -21,101 +36,90 @@ from hearth.core.imports.foreign import (
     ForeignSticker,
     ForeignThreadState,
 )
-from hearth.core.models.channels import (
-    FORUM_TOPIC_LENGTH,
-    FORUMS,
-    MOST_CHANNELS,
-    MOST_CHANNELS_PER_CATEGORY,
-    TOPIC_LENGTH,
-    ArchiveMinutes,
-    Channel,
-    ChannelType,
-    Overwrite,
-    OverwriteType,
-    RequestedType,
-    name_for,
-)
-from hearth.core.models.emojis import MOST_EMOJIS, Emoji
-from hearth.core.models.forums import MOST_APPLIED_TAGS, MOST_TAGS, ChannelFlag, Tag, TagSetting
-from hearth.core.models.guild_forms import AfkTimeout, Level, Locale
-from hearth.core.models.guilds import Guild, Snapshot
-from hearth.core.models.roles import MOST_ROLES, Role
-from hearth.core.models.stickers import MOST_STICKERS, Sticker
-from hearth.core.models.threads import DEFAULT_MINUTES, PINNED, searchable
-from hearth.core.permissions import ALL, EVERYONE, P
+from hearth.core.imports.sanitize import LossTracker, as_timestamp_ms, clamp, valid_id
+from hearth.core.messages.expressions.emojis import MAX_GUILD_EMOJIS, Emoji
+from hearth.core.messages.expressions.stickers import MAX_GUILD_STICKERS, Sticker
+from hearth.core.permissions import ALL_PERMISSIONS, DEFAULT_PERMISSIONS, P
+from hearth.core.text.emoji import normalize_emoji
+from hearth.core.threads.forums import MAX_APPLIED_TAGS, MAX_TAGS, ChannelFlag, ForumTag, TagSetting
+from hearth.core.threads.models import DEFAULT_ARCHIVE_MINUTES, PINNED, searchable_name
 
-MOST_EXPRESSIONS = 1000
+MAX_EXPRESSIONS = 1000
 """Maximum emojis, and maximum stickers, including those that only old messages show."""
 
 LOTTIE = 3
 """The format type of stickers that Hearth cannot show."""
 
-_MOST_SLOW_S = 21_600
-_MOST_COLOR = 0xFFFFFF
+_MAX_SLOWMODE_S = 21_600
+_MAX_COLOR = 0xFFFFFF
 
 _T = ChannelType
-_SPOKEN = (_T.GUILD_VOICE, _T.GUILD_STAGE_VOICE)
-_WRITTEN = (_T.GUILD_TEXT, _T.GUILD_ANNOUNCEMENT)
-_THREADS = (_T.ANNOUNCEMENT_THREAD, _T.PUBLIC_THREAD, _T.PRIVATE_THREAD)
-_NAMED = {
+_VOICE_TYPES = (_T.GUILD_VOICE, _T.GUILD_STAGE_VOICE)
+_TEXT_TYPES = (_T.GUILD_TEXT, _T.GUILD_ANNOUNCEMENT)
+_THREAD_TYPES = (_T.ANNOUNCEMENT_THREAD, _T.PUBLIC_THREAD, _T.PRIVATE_THREAD)
+_SPECIAL_CHANNELS = {
     "afk_channel_id": (_T.GUILD_VOICE,),
-    "system_channel_id": _WRITTEN,
-    "rules_channel_id": _WRITTEN,
-    "public_updates_channel_id": _WRITTEN,
-    "safety_alerts_channel_id": _WRITTEN,
+    "system_channel_id": _TEXT_TYPES,
+    "rules_channel_id": _TEXT_TYPES,
+    "public_updates_channel_id": _TEXT_TYPES,
+    "safety_alerts_channel_id": _TEXT_TYPES,
 }
 
 F = TypeVar("F", ForeignRole, ForeignChannel, ForeignEmoji, ForeignSticker)
 V = TypeVar("V")
 
 
-def _choice(value: V, choices: Any, otherwise: V) -> V:
-    return value if value in get_args(choices) else otherwise
+def _valid_choice(value: V, choices: Any, default: V) -> V:
+    return value if value in get_args(choices) else default
 
 
-def founded(foreign: ForeignGuild, owner_id: int, losses: Losses) -> tuple[Guild, Role]:
-    """Return a new guild without pictures and channels, and its role @everyone."""
+def convert_guild(foreign: ForeignGuild, owner_id: int, losses: LossTracker) -> tuple[Guild, Role]:
+    """Return a new guild without images and channels, and its role @everyone."""
     guild = Guild(
         id=foreign.id,
         owner_id=owner_id,
-        name=losses.name(foreign.name, 100, "Community", least=2),
-        description=losses.text(foreign.description, 300, foreign.name),
+        name=losses.clean_name(foreign.name, 100, "Community", minimum=2),
+        description=losses.clean_text(foreign.description, 300, foreign.name),
         features=("IMPORTED",),
-        afk_timeout=_choice(foreign.afk_timeout, AfkTimeout, 300),
+        afk_timeout=_valid_choice(foreign.afk_timeout, AfkTimeout, 300),
         system_channel_flags=foreign.system_channel_flags & 0xFFFF,
-        verification_level=_choice(foreign.verification_level, Level, 0),
-        explicit_content_filter=within(foreign.explicit_content_filter, 0, 2),
-        nsfw_level=within(foreign.nsfw_level, 0, 3),
+        verification_level=_valid_choice(foreign.verification_level, VerificationLevel, 0),
+        explicit_content_filter=clamp(foreign.explicit_content_filter, 0, 2),
+        nsfw_level=clamp(foreign.nsfw_level, 0, 3),
         premium_progress_bar_enabled=foreign.premium_progress_bar_enabled,
         bots_capped=foreign.bots_capped,
         raid_protection=foreign.raid_protection,
-        raid_limit=within(foreign.raid_limit or 0, 0, 10_000) or None,
-        default_message_notifications=within(foreign.default_message_notifications, 0, 1),
-        preferred_locale=_choice(foreign.preferred_locale, Locale, "en-US"),
+        raid_limit=clamp(foreign.raid_limit or 0, 0, 10_000) or None,
+        default_message_notifications=clamp(foreign.default_message_notifications, 0, 1),
+        preferred_locale=_valid_choice(foreign.preferred_locale, Locale, "en-US"),
     )
     # The first could lock the new owner out, and the second would publish the community.
     losses.add("settings_left_out", "mfa_level", bool(foreign.mfa_level))
     losses.add("settings_left_out", "widget_enabled", foreign.widget_enabled)
-    told = next((each for each in foreign.roles if each.id == foreign.id), None)
-    bits = EVERYONE if told is None else _granted(told.permissions, "@everyone", losses)
+    source = next((role for role in foreign.roles if role.id == foreign.id), None)
+    bits = (
+        DEFAULT_PERMISSIONS
+        if source is None
+        else _known_permissions(source.permissions, "@everyone", losses)
+    )
     return guild, Role(id=guild.id, guild_id=guild.id, name="@everyone", permissions=bits)
 
 
-def _granted(bits: int, subject: str, losses: Losses) -> int:
+def _known_permissions(bits: int, subject: str, losses: LossTracker) -> int:
     """Return the known permissions. A negative number grants nothing."""
-    if bits & ~ALL:
+    if bits & ~ALL_PERMISSIONS:
         losses.add("permission_unknown", subject)
-    return max(bits, 0) & ALL
+    return max(bits, 0) & ALL_PERMISSIONS
 
 
-def ids_in(foreign: ForeignGuild) -> list[int]:
+def collect_ids(foreign: ForeignGuild) -> list[int]:
     """Return the valid IDs of a community's roles, channels, emojis and stickers."""
     parts = (*foreign.roles, *foreign.channels, *foreign.emojis, *foreign.stickers)
-    return [id for each in parts if (id := valid_id(each.id))]
+    return [id for part in parts if (id := valid_id(part.id))]
 
 
-class Builder:
-    """Builds the objects that a guild lacks. Call `roles` first: the other methods need them.
+class StructureBuilder:
+    """Builds the objects that a guild lacks. Call `build_roles` first: the other methods need them.
 
     IDs in `taken` belong to something outside the guild, and IDs from `future` on could be made
     here later.
@@ -126,169 +130,190 @@ class Builder:
         snapshot: Snapshot,
         taken: Collection[int],
         future: int,
-        losses: Losses,
+        losses: LossTracker,
     ) -> None:
-        self._has, self._guild_id = snapshot, snapshot.the_guild.id
+        self._snapshot, self._guild_id = snapshot, snapshot.required_guild.id
         self._taken, self._future, self._losses = taken, future, losses
         self._role_ids = set(snapshot.roles)
         self._lost_roles: set[int] = set()
 
-    def _new(self, offered: Iterable[F], had: Collection[int]) -> Iterator[F]:
+    def _filter_new(self, candidates: Iterable[F], existing: Collection[int]) -> Iterator[F]:
         """Yield the objects that the guild lacks and whose IDs it can use."""
         seen: set[int | None] = set()
-        for each in offered:
-            if each.id in had:
+        for item in candidates:
+            if item.id in existing:
                 continue
-            if not 0 < (each.id or 0) < self._future:
-                self._losses.add("id_invalid", each.name or "")
-            elif each.id in self._taken:
-                self._losses.add("id_taken", each.name or "")
-            elif each.id in seen:
-                self._losses.add("id_repeated", each.name or "")
+            if not 0 < (item.id or 0) < self._future:
+                self._losses.add("id_invalid", item.name or "")
+            elif item.id in self._taken:
+                self._losses.add("id_taken", item.name or "")
+            elif item.id in seen:
+                self._losses.add("id_repeated", item.name or "")
             else:
-                seen.add(each.id)
-                yield each
+                seen.add(item.id)
+                yield item
 
     # Roles
 
-    def roles(self, offered: Sequence[ForeignRole]) -> list[Role]:
+    def build_roles(self, candidates: Sequence[ForeignRole]) -> list[Role]:
         """Return the new roles. Roles of a later run get the lowest rank, as all new roles do."""
-        had = self._has.roles
-        ranked = sorted(self._new(offered, had), key=lambda each: (-each.position, each.id))
-        room = max(MOST_ROLES - len(had), 0)
-        for each in ranked[room:]:
-            self._losses.add("too_many_roles", each.name)
-        made = [
-            self._role(each, position if len(had) == 1 else 1)
-            for position, each in enumerate(reversed(ranked[:room]), 1)
+        existing = self._snapshot.roles
+        ranked = sorted(
+            self._filter_new(candidates, existing), key=lambda role: (-role.position, role.id)
+        )
+        capacity = max(MAX_GUILD_ROLES - len(existing), 0)
+        for role in ranked[capacity:]:
+            self._losses.add("too_many_roles", role.name)
+        result = [
+            self._build_role(role, position if len(existing) == 1 else 1)
+            for position, role in enumerate(reversed(ranked[:capacity]), 1)
         ]
-        self._role_ids.update(each.id for each in made)
-        self._lost_roles = {each.id for each in offered} - self._role_ids
-        return made
+        self._role_ids.update(role.id for role in result)
+        self._lost_roles = {role.id for role in candidates} - self._role_ids
+        return result
 
-    def _role(self, role: ForeignRole, position: int) -> Role:
-        losses, more = self._losses, role.colors
+    def _build_role(self, role: ForeignRole, position: int) -> Role:
+        losses, colors = self._losses, role.colors
         if role.managed:
             losses.add("role_of_bot", role.name)
-        second = _color(more and more.secondary_color)
+        second = _valid_color(colors and colors.secondary_color)
         return Role(
             id=role.id,
             guild_id=self._guild_id,
-            name=losses.name(role.name, 100, "role"),
-            permissions=_granted(role.permissions, role.name, losses),
+            name=losses.clean_name(role.name, 100, "role"),
+            permissions=_known_permissions(role.permissions, role.name, losses),
             position=position,
-            color=_color(role.color) or 0,
+            color=_valid_color(role.color) or 0,
             secondary_color=second,
-            tertiary_color=None if second is None else _color(more and more.tertiary_color),
+            tertiary_color=None
+            if second is None
+            else _valid_color(colors and colors.tertiary_color),
             hoist=role.hoist,
             mentionable=role.mentionable,
-            unicode_emoji=spelled(role.unicode_emoji or ""),
+            unicode_emoji=normalize_emoji(role.unicode_emoji or ""),
         )
 
     # Channels
 
-    def channels(self, offered: Sequence[ForeignChannel], *, opened: bool) -> list[Channel]:
+    def build_channels(
+        self, candidates: Sequence[ForeignChannel], *, opened: bool
+    ) -> list[Channel]:
         """Return the new channels. Unless `opened`, those with unknown access are hidden."""
-        had, losses = self._has.channels, self._losses
+        existing, losses = self._snapshot.channels, self._losses
         kept: list[ForeignChannel] = []
-        for each in self._new(offered, had):
-            if each.type not in get_args(RequestedType):
-                losses.add("channel_type_unknown", each.name)
-            elif len(had) + len(kept) >= MOST_CHANNELS:
-                losses.add("too_many_channels", each.name)
+        for channel in self._filter_new(candidates, existing):
+            if channel.type not in get_args(RequestedType):
+                losses.add("channel_type_unknown", channel.name)
+            elif len(existing) + len(kept) >= MAX_GUILD_CHANNELS:
+                losses.add("too_many_channels", channel.name)
             else:
-                kept.append(each)
-        categories = {each.id for each in (*had.values(), *kept) if each.type == _T.GUILD_CATEGORY}
-        held = Counter(each.parent_id for each in had.values())
-        made: list[Channel] = []
-        for each in kept:
-            parent_id = each.parent_id or None
+                kept.append(channel)
+        categories = {
+            channel.id
+            for channel in (*existing.values(), *kept)
+            if channel.type == _T.GUILD_CATEGORY
+        }
+        child_counts = Counter(channel.parent_id for channel in existing.values())
+        result: list[Channel] = []
+        for channel in kept:
+            parent_id = channel.parent_id or None
             if parent_id is not None and (
                 parent_id not in categories
-                or each.type == _T.GUILD_CATEGORY
-                or held[parent_id] >= MOST_CHANNELS_PER_CATEGORY
+                or channel.type == _T.GUILD_CATEGORY
+                or child_counts[parent_id] >= MAX_CHANNELS_PER_CATEGORY
             ):
-                losses.add("channel_without_category", each.name)
+                losses.add("channel_without_category", channel.name)
                 parent_id = None
-            held[parent_id] += 1
-            made.append(self._channel(each, parent_id, self._overwrites(each, opened=opened)))
-        return made
+            child_counts[parent_id] += 1
+            result.append(
+                self._build_channel(
+                    channel, parent_id, self._build_overwrites(channel, opened=opened)
+                )
+            )
+        return result
 
-    def _channel(
+    def _build_channel(
         self, channel: ForeignChannel, parent_id: int | None, overwrites: tuple[Overwrite, ...]
     ) -> Channel:
         kind, losses = channel.type, self._losses
-        longest = FORUM_TOPIC_LENGTH if kind in FORUMS else TOPIC_LENGTH
+        max_length = MAX_FORUM_TOPIC_LENGTH if kind in FORUM_TYPES else MAX_TOPIC_LENGTH
         slow_s = channel.default_thread_rate_limit_per_user
-        made = Channel(
+        result = Channel(
             id=channel.id,
             guild_id=self._guild_id,
             type=kind,
-            name=name_for(kind, losses.name(channel.name, 100, "channel"))[:100],
-            position=within(channel.position, 0, (1 << 31) - 1),
+            name=normalize_channel_name(kind, losses.clean_name(channel.name, 100, "channel"))[
+                :100
+            ],
+            position=clamp(channel.position, 0, (1 << 31) - 1),
             parent_id=parent_id,
-            topic=losses.text(channel.topic, longest, channel.name),
+            topic=losses.clean_text(channel.topic, max_length, channel.name),
             nsfw=channel.nsfw,
-            rate_limit_per_user=within(channel.rate_limit_per_user, 0, _MOST_SLOW_S),
+            rate_limit_per_user=clamp(channel.rate_limit_per_user, 0, _MAX_SLOWMODE_S),
             overwrites=overwrites,
             link_previews=channel.link_previews,
-            default_auto_archive_duration=_choice(
+            default_auto_archive_duration=_valid_choice(
                 channel.default_auto_archive_duration, ArchiveMinutes, None
             ),
-            default_thread_rate_limit_per_user=slow_s and within(slow_s, 0, _MOST_SLOW_S),
+            default_thread_rate_limit_per_user=slow_s and clamp(slow_s, 0, _MAX_SLOWMODE_S),
         )
-        if kind in _SPOKEN:
-            bitrate = within(channel.bitrate or 64_000, 8000, 384_000)
+        if kind in _VOICE_TYPES:
+            bitrate = clamp(channel.bitrate or 64_000, 8000, 384_000)
             if channel.video_quality_mode in (1, 2):
-                made = replace(made, video_quality_mode=channel.video_quality_mode)
-            return replace(made, bitrate=bitrate, user_limit=within(channel.user_limit, 0, 10_000))
-        return self._forum(made, channel) if kind in FORUMS else made
+                result = replace(result, video_quality_mode=channel.video_quality_mode)
+            return replace(result, bitrate=bitrate, user_limit=clamp(channel.user_limit, 0, 10_000))
+        return self._with_forum_fields(result, channel) if kind in FORUM_TYPES else result
 
-    def _forum(self, made: Channel, forum: ForeignChannel) -> Channel:
+    def _with_forum_fields(self, result: Channel, forum: ForeignChannel) -> Channel:
         tags = list({tag.id: tag for tag in forum.available_tags if valid_id(tag.id)}.values())
-        self._losses.add("too_many_tags", forum.name, len(tags) - MOST_TAGS)
+        self._losses.add("too_many_tags", forum.name, len(tags) - MAX_TAGS)
         emoji = forum.default_reaction_emoji
         order, layout = forum.default_sort_order, forum.default_forum_layout
         return replace(
-            made,
+            result,
             flags=forum.flags & sum(ChannelFlag),
             available_tags=tuple(
-                Tag(
+                ForumTag(
                     id=tag.id,
-                    name=self._losses.name(tag.name, 50, "tag"),
+                    name=self._losses.clean_name(tag.name, 50, "tag"),
                     moderated=tag.moderated,
                     emoji_id=valid_id(tag.emoji_id),
-                    emoji_name=spelled(tag.emoji_name or ""),
+                    emoji_name=normalize_emoji(tag.emoji_name or ""),
                 )
-                for tag in tags[:MOST_TAGS]
+                for tag in tags[:MAX_TAGS]
             ),
             default_reaction_id=emoji and valid_id(emoji.emoji_id),
-            default_reaction_name=emoji and spelled(emoji.emoji_name or ""),
+            default_reaction_name=emoji and normalize_emoji(emoji.emoji_name or ""),
             default_sort_order=order if order in (0, 1) else None,
             default_forum_layout=layout if layout in (0, 1, 2) else None,
-            default_tag_setting=_choice(forum.default_tag_setting, TagSetting, None),
+            default_tag_setting=_valid_choice(forum.default_tag_setting, TagSetting, None),
         )
 
-    def _overwrites(self, channel: ForeignChannel, *, opened: bool) -> tuple[Overwrite, ...]:
+    def _build_overwrites(self, channel: ForeignChannel, *, opened: bool) -> tuple[Overwrite, ...]:
         """Return the rules of a channel. If a rule that denies access is lost, it is hidden."""
-        told = channel.permission_overwrites
+        source = channel.permission_overwrites
         kept: dict[int, Overwrite] = {}
-        unsure = told is None and not opened
-        for each in told or ():
-            if each.type == OverwriteType.MEMBER:
+        access_unknown = source is None and not opened
+        for overwrite in source or ():
+            if overwrite.type == OverwriteType.MEMBER:
                 continue  # These rules wait for a claim, with the imported author.
-            if each.type != OverwriteType.ROLE or each.id not in self._role_ids:
-                lost = each.type != OverwriteType.ROLE or each.id in self._lost_roles
-                unsure |= lost and bool(each.deny & (P.VIEW_CHANNEL | P.READ_MESSAGE_HISTORY))
+            if overwrite.type != OverwriteType.ROLE or overwrite.id not in self._role_ids:
+                lost = overwrite.type != OverwriteType.ROLE or overwrite.id in self._lost_roles
+                access_unknown |= lost and bool(
+                    overwrite.deny & (P.VIEW_CHANNEL | P.READ_MESSAGE_HISTORY)
+                )
                 continue
-            allow, deny = _granted(each.allow, channel.name, self._losses), each.deny & ALL
-            if (twin := kept.get(each.id)) is not None:
-                deny |= twin.deny
-                allow &= twin.allow & ~deny
-            kept[each.id] = Overwrite(each.id, each.type, allow, deny)
-        if not unsure:
+            allow, deny = (
+                _known_permissions(overwrite.allow, channel.name, self._losses),
+                overwrite.deny & ALL_PERMISSIONS,
+            )
+            if (duplicate := kept.get(overwrite.id)) is not None:
+                deny |= duplicate.deny
+                allow &= duplicate.allow & ~deny
+            kept[overwrite.id] = Overwrite(overwrite.id, overwrite.type, allow, deny)
+        if not access_unknown:
             denied = {
-                e.id for e in told or () if e.deny & (P.VIEW_CHANNEL | P.READ_MESSAGE_HISTORY)
+                e.id for e in source or () if e.deny & (P.VIEW_CHANNEL | P.READ_MESSAGE_HISTORY)
             }
             everyone = kept.get(self._guild_id)
             if denied - {self._guild_id} and not (everyone and everyone.deny & P.VIEW_CHANNEL):
@@ -297,120 +322,138 @@ class Builder:
         self._losses.add("channel_hidden", channel.name)
         return (Overwrite(self._guild_id, OverwriteType.ROLE, deny=P.VIEW_CHANNEL),)
 
-    def with_named_channels(self, foreign: ForeignGuild, new: Sequence[Channel]) -> Guild:
+    def with_special_channels(self, foreign: ForeignGuild, new: Sequence[Channel]) -> Guild:
         """Return the guild with those of its special channels that are among the new ones."""
-        guild, types = self._has.the_guild, {each.id: each.type for each in new}
-        named = {name: getattr(foreign, name) for name in _NAMED if getattr(guild, name) is None}
-        return replace(guild, **{n: id for n, id in named.items() if types.get(id) in _NAMED[n]})
+        guild, types = self._snapshot.required_guild, {each.id: each.type for each in new}
+        named = {
+            name: getattr(foreign, name)
+            for name in _SPECIAL_CHANNELS
+            if getattr(guild, name) is None
+        }
+        return replace(
+            guild, **{n: id for n, id in named.items() if types.get(id) in _SPECIAL_CHANNELS[n]}
+        )
 
     # Emojis and stickers
 
-    def emojis(self, offered: Sequence[ForeignEmoji]) -> list[Emoji]:
+    def build_emojis(self, candidates: Sequence[ForeignEmoji]) -> list[Emoji]:
         """Return the new emojis. Those beyond the limit are not available for new messages."""
-        had = self._has.emojis
-        alike = Counter(each.animated for each in had.values())
-        made: list[Emoji] = []
-        for each in self._few(offered, had):
-            alike[each.animated] += 1
-            made.append(
+        existing = self._snapshot.emojis
+        counts = Counter(emoji.animated for emoji in existing.values())
+        result: list[Emoji] = []
+        for emoji in self._limit_expressions(candidates, existing):
+            counts[emoji.animated] += 1
+            result.append(
                 Emoji(
-                    id=each.id or 0,
+                    id=emoji.id or 0,
                     guild_id=self._guild_id,
-                    name=emoji_name(each.name),
-                    roles=tuple(sorted(self._role_ids.intersection(each.roles))),
-                    animated=each.animated,
-                    available=self._fits(alike[each.animated], MOST_EMOJIS),
+                    name=sanitize_emoji_name(emoji.name),
+                    roles=tuple(sorted(self._role_ids.intersection(emoji.roles))),
+                    animated=emoji.animated,
+                    available=self._check_available(counts[emoji.animated], MAX_GUILD_EMOJIS),
                 )
             )
-        return made
+        return result
 
-    def stickers(self, offered: Sequence[ForeignSticker]) -> list[Sticker]:
+    def build_stickers(self, candidates: Sequence[ForeignSticker]) -> list[Sticker]:
         """Return the new stickers. Those beyond the limit are not available for new messages."""
-        had, losses = self._has.stickers, self._losses
-        made: list[Sticker] = []
-        for each in self._few(offered, had):
-            if each.format_type == LOTTIE:
-                losses.add("picture_unusable", each.name)
+        existing, losses = self._snapshot.stickers, self._losses
+        result: list[Sticker] = []
+        for sticker in self._limit_expressions(candidates, existing):
+            if sticker.format_type == LOTTIE:
+                losses.add("picture_unusable", sticker.name)
                 continue
-            name = losses.name(each.name, 30, "sticker", least=2)
-            made.append(
+            name = losses.clean_name(sticker.name, 30, "sticker", minimum=2)
+            result.append(
                 Sticker(
-                    id=each.id,
+                    id=sticker.id,
                     guild_id=self._guild_id,
                     name=name,
-                    tags=losses.text(each.tags, 200, name) or name,
-                    description=losses.text(each.description, 100, name),
-                    format_type=each.format_type,
-                    available=self._fits(len(had) + len(made) + 1, MOST_STICKERS),
+                    tags=losses.clean_text(sticker.tags, 200, name) or name,
+                    description=losses.clean_text(sticker.description, 100, name),
+                    format_type=sticker.format_type,
+                    available=self._check_available(
+                        len(existing) + len(result) + 1, MAX_GUILD_STICKERS
+                    ),
                 )
             )
-        return made
+        return result
 
-    def _few(self, offered: Sequence[F], had: Collection[int]) -> list[F]:
-        new, room = list(self._new(offered, had)), max(MOST_EXPRESSIONS - len(had), 0)
-        self._losses.add("too_many_expressions", count=len(new) - room)
-        return new[:room]
+    def _limit_expressions(self, candidates: Sequence[F], existing: Collection[int]) -> list[F]:
+        new, capacity = (
+            list(self._filter_new(candidates, existing)),
+            max(MAX_EXPRESSIONS - len(existing), 0),
+        )
+        self._losses.add("too_many_expressions", count=len(new) - capacity)
+        return new[:capacity]
 
-    def _fits(self, number: int, most: int) -> bool:
-        if number > most:
+    def _check_available(self, number: int, limit: int) -> bool:
+        if number > limit:
             self._losses.add("expression_unavailable")
-        return number <= most
+        return number <= limit
 
     # Threads
 
-    def threads(
-        self, offered: Sequence[ForeignChannel], had: Collection[int], people: Mapping[int, int]
+    def build_threads(
+        self,
+        candidates: Sequence[ForeignChannel],
+        existing: Collection[int],
+        user_ids: Mapping[int, int],
     ) -> list[Channel]:
-        """Return the threads whose IDs are not among `had`. `people` has local user IDs."""
-        made: list[Channel] = []
-        for each in self._new(offered, had):
-            parent = self._has.channels.get(each.parent_id or 0)
-            if each.type not in _THREADS:
-                self._losses.add("channel_type_unknown", each.name)
-            elif parent is None or parent.type not in (*_WRITTEN, *FORUMS):
-                self._losses.add("thread_without_channel", each.name)
+        """Return the threads whose IDs are not among `existing`. `user_ids` has local user IDs."""
+        result: list[Channel] = []
+        for thread in self._filter_new(candidates, existing):
+            parent = self._snapshot.channels.get(thread.parent_id or 0)
+            if thread.type not in _THREAD_TYPES:
+                self._losses.add("channel_type_unknown", thread.name)
+            elif parent is None or parent.type not in (*_TEXT_TYPES, *FORUM_TYPES):
+                self._losses.add("thread_without_channel", thread.name)
             else:
-                made.append(self._thread(each, parent, people.get(each.owner_id or 0, 0)))
-        return made
+                result.append(
+                    self._build_thread(thread, parent, user_ids.get(thread.owner_id or 0, 0))
+                )
+        return result
 
-    def _thread(self, thread: ForeignChannel, parent: Channel, owner_id: int) -> Channel:
+    def _build_thread(self, thread: ForeignChannel, parent: Channel, owner_id: int) -> Channel:
         state = thread.thread_metadata or ForeignThreadState()
-        name = self._losses.name(thread.name, 100, "thread")
+        name = self._losses.clean_name(thread.name, 100, "thread")
         kind = thread.type
         if kind != _T.PRIVATE_THREAD:
             news = parent.type == _T.GUILD_ANNOUNCEMENT
             kind = int(_T.ANNOUNCEMENT_THREAD if news else _T.PUBLIC_THREAD)
-        offered = {tag.id for tag in parent.available_tags}
-        tags = [id for id in dict.fromkeys(thread.applied_tags) if id in offered]
-        self._losses.add("too_many_tags", name, len(tags) - MOST_APPLIED_TAGS)
+        candidates = {tag.id for tag in parent.available_tags}
+        tags = [id for id in dict.fromkeys(thread.applied_tags) if id in candidates]
+        self._losses.add("too_many_tags", name, len(tags) - MAX_APPLIED_TAGS)
         first_ms, now_ms = created_ms(thread.id), created_ms(self._future)
-        begun_ms = within(moment(state.create_timestamp) or 0, first_ms, now_ms)
+        begun_ms = clamp(as_timestamp_ms(state.create_timestamp) or 0, first_ms, now_ms)
         return Channel(
             id=thread.id,
             guild_id=self._guild_id,
             type=kind,
             name=name,
-            name_words=searchable(name),
+            name_words=searchable_name(name),
             parent_id=parent.id,
             owner_id=owner_id,
-            rate_limit_per_user=within(thread.rate_limit_per_user, 0, _MOST_SLOW_S),
-            flags=thread.flags & PINNED if parent.type in FORUMS and not state.archived else 0,
+            rate_limit_per_user=clamp(thread.rate_limit_per_user, 0, _MAX_SLOWMODE_S),
+            flags=thread.flags & PINNED if parent.type in FORUM_TYPES and not state.archived else 0,
             archived=state.archived,
             locked=state.locked,
             invitable=state.invitable,
-            auto_archive_duration=_choice(
-                state.auto_archive_duration, ArchiveMinutes, DEFAULT_MINUTES
+            auto_archive_duration=_valid_choice(
+                state.auto_archive_duration, ArchiveMinutes, DEFAULT_ARCHIVE_MINUTES
             ),
-            archive_changed_ms=within(moment(state.archive_timestamp) or 0, begun_ms, now_ms),
+            archive_changed_ms=clamp(
+                as_timestamp_ms(state.archive_timestamp) or 0, begun_ms, now_ms
+            ),
             created_at_ms=begun_ms,
-            applied_tags=tuple(tags[:MOST_APPLIED_TAGS]),
+            applied_tags=tuple(tags[:MAX_APPLIED_TAGS]),
         )
 
 
-def _color(color: int | None) -> int | None:
-    return color if color is not None and 0 <= color <= _MOST_COLOR else None
+def _valid_color(color: int | None) -> int | None:
+    return color if color is not None and 0 <= color <= _MAX_COLOR else None
 
 
-def emoji_name(name: str | None) -> str:
+def sanitize_emoji_name(name: str | None) -> str:
     """Return the name of a custom emoji with the characters and the length that Hearth allows."""
     return re.sub(r"[^A-Za-z0-9_]", "_", (name or "")[:32]).ljust(2, "_")

@@ -1,1 +1,1 @@
-"""Protocols that stores and media implement."""
+"""Interfaces that no single subject owns. The outer layers implement them."""

@@ -11,19 +11,19 @@ from functools import cached_property, lru_cache
 from typing import Literal, NamedTuple, cast
 from unicodedata import category
 
-Kind = Literal[
+TokenKind = Literal[
     "text", "code", "url", "target", "language", "bullet", "break", "spoiler", "spoiler_end",
     "user", "role", "channel", "time", "emoji", "command", "page",
 ]  # fmt: skip
 
 
-class Token(NamedTuple):
+class MarkdownToken(NamedTuple):
     """A piece of a text. A `target` is the URL behind a link's label, and a `break` ends a block.
 
     `text` is an ID for mentions, seconds and style for a time, and otherwise what is written.
     """
 
-    kind: Kind
+    kind: TokenKind
     text: str = ""
 
 
@@ -39,7 +39,7 @@ URL_ENDS = (
 _MAX_TRIMMED = 16
 """Maximum punctuation marks that are removed from the end of a bare URL."""
 
-_BREAK = Token("break")
+_BREAK = MarkdownToken("break")
 _PAIRS = {"|": ("||",), "*": ("**", "*"), "_": ("__", "_"), "~": ("~~",)}
 
 _SPECIAL = re.compile(r"[\\`<\[|*_~/\n]")
@@ -52,7 +52,7 @@ _QUOTE_PREFIX = re.compile(r"^ *+> ", re.MULTILINE)
 _LANGUAGE = re.compile(r"([\w+#.-]{0,24})\n++(?=.)", re.ASCII)
 _SHRUG = r"¯\_(ツ)_/¯"
 _STOP = re.compile(r"\\[!-/:-@\[-`{-~]|[`<\[*_¯]|\|\||~~|https?://|^[-#> 0-9]", re.MULTILINE)
-_MARK_STOPS = {each: re.compile(rf"[\\`{each}]") for each in _PAIRS}
+_MARK_STOPS = {pair: re.compile(rf"[\\`{pair}]") for pair in _PAIRS}
 _RUN = re.compile(r"\*+|_+|~+")
 _TAG = re.compile(
     r"""<(?: @!?(?P<user>[0-9]{1,20}) | @&(?P<role>[0-9]{1,20}) | \#(?P<channel>[0-9]{1,20})
@@ -75,16 +75,16 @@ _VALID_URL = re.compile(
 )
 
 
-def parse(source: str) -> tuple[Token, ...]:
+def parse(source: str) -> tuple[MarkdownToken, ...]:
     """Return the tokens of a text."""
     if source[:1] not in " #->0123456789" and not _SPECIAL.search(source):
-        return (Token("text", source),)
+        return (MarkdownToken("text", source),)
     return _parse(source)
 
 
 @lru_cache(4)  # A notification reads the same message once for each recipient.
-def _parse(source: str) -> tuple[Token, ...]:
-    tokens: list[Token] = []
+def _parse(source: str) -> tuple[MarkdownToken, ...]:
+    tokens: list[MarkdownToken] = []
     _Parser(source, tokens, 0, quoted=False).read(starts_line=True)
     return tuple(tokens)
 
@@ -96,7 +96,7 @@ _PLACEHOLDERS = {
 }
 
 
-def visible_text(tokens: Iterable[Token]) -> str:
+def visible_text(tokens: Iterable[MarkdownToken]) -> str:
     """Return what readers see of the author's words, with spoilers open.
 
     Mentions and times become `<>`, because the author did not write what they display.
@@ -105,12 +105,12 @@ def visible_text(tokens: Iterable[Token]) -> str:
     for kind, text in tokens:
         if kind == "break" and pieces and not pieces[-1].endswith("\n"):
             pieces.append("\n")
-        elif shown := _PLACEHOLDERS.get(kind, text):
-            pieces.append(shown)
+        elif rendered := _PLACEHOLDERS.get(kind, text):
+            pieces.append(rendered)
     return "".join(pieces).strip()
 
 
-def outside_spoilers(tokens: Iterable[Token]) -> Iterator[Token]:
+def outside_spoilers(tokens: Iterable[MarkdownToken]) -> Iterator[MarkdownToken]:
     """Yield the tokens without the contents of spoilers. The opening token of each one stays."""
     depth = 0
     for token in tokens:
@@ -122,7 +122,7 @@ def outside_spoilers(tokens: Iterable[Token]) -> Iterator[Token]:
 class _Parser:
     """Appends the tokens of one nesting level to `out`."""
 
-    def __init__(self, source: str, out: list[Token], depth: int, *, quoted: bool) -> None:
+    def __init__(self, source: str, out: list[MarkdownToken], depth: int, *, quoted: bool) -> None:
         self._source, self._out, self._depth, self._quoted = source, out, depth, quoted
         self._dead_ends: dict[str, set[int]] = {}
         """For each mark, the positions from which it never closes. They keep parsing linear."""
@@ -136,31 +136,35 @@ class _Parser:
         while stop := _STOP.search(source, at):
             at, index = stop.start(), len(out)
             at_line_start = source[at - 1] == "\n" if at else starts_line
-            end = 0 if linked else self._fence(at) or (self._block(at) if at_line_start else 0)
+            end = (
+                0
+                if linked
+                else self._read_fence(at) or (self._read_block(at) if at_line_start else 0)
+            )
             if end:
                 out.insert(index, _BREAK)
                 out.append(_BREAK)
-            if end := end or self._element(at, linked=linked):
+            if end := end or self._read_inline(at, linked=linked):
                 if start < at:
-                    out.insert(index, Token("text", source[start:at]))
+                    out.insert(index, MarkdownToken("text", source[start:at]))
                 start = end
             at = end or at + 1
         if start < len(source):
-            out.append(Token("text", source[start:]))
+            out.append(MarkdownToken("text", source[start:]))
 
-    def _fence(self, at: int) -> int:
+    def _read_fence(self, at: int) -> int:
         """Read a code block; return its end, or 0 if none starts here."""
         source, out = self._source, self._out
         close = source.find("```", at + 3) if source.startswith("```", at) else -1
         if close < 0 or not (code := source[at + 3 : close]).strip():
             return 0
         if language := _LANGUAGE.match(code):
-            out.append(Token("language", language[1]))
+            out.append(MarkdownToken("language", language[1]))
             code = code[language.end() :]
-        out.append(Token("code", code))
+        out.append(MarkdownToken("code", code))
         return close + 3 + source.startswith("\n", close + 3)
 
-    def _block(self, at: int) -> int:
+    def _read_block(self, at: int) -> int:
         """Read a quote, heading or list item; return its end, or 0 if none starts here."""
         source = self._source
         if self._depth >= MAX_DEPTH:
@@ -174,7 +178,7 @@ class _Parser:
         if (line := _LINE.match(source, at)) is None:
             return 0
         if line["bullet"]:
-            self._out.append(Token("bullet", f"{line['bullet']} "))
+            self._out.append(MarkdownToken("bullet", f"{line['bullet']} "))
         self._nested(line["text"]).read()
         end = line.end()
         while line["bullet"] and (indent := _INDENT.match(source, end)):
@@ -193,70 +197,70 @@ class _Parser:
             at = end
         return "\n".join(lines), at
 
-    def _element(self, at: int, *, linked: bool) -> int:
+    def _read_inline(self, at: int, *, linked: bool) -> int:
         """Read an inline element; return its end, or 0 if none starts here."""
         source, out = self._source, self._out
         first = source[at]
         if first in _PAIRS:
-            return self._pair(at, linked=linked) if self._depth < MAX_DEPTH else 0
+            return self._read_emphasis(at, linked=linked) if self._depth < MAX_DEPTH else 0
         if first == "\\":
-            out.append(Token("text", source[at + 1]))
+            out.append(MarkdownToken("text", source[at + 1]))
             return at + 2
         if source.startswith(_SHRUG, at):
-            out.append(Token("text", _SHRUG))
+            out.append(MarkdownToken("text", _SHRUG))
             return at + len(_SHRUG)
-        if first == "`" and (code := self._code(at)):
-            out.append(Token("code", re.sub(r"^ (?=`)|(?<=`) \Z", "", source[code[0]])))
+        if first == "`" and (code := self._find_code_span(at)):
+            out.append(MarkdownToken("code", re.sub(r"^ (?=`)|(?<=`) \Z", "", source[code[0]])))
             return code[1]
         if tag := _TAG.match(source, at):
-            kind = cast("Kind", tag.lastgroup)
-            out.append(Token(kind, tag[kind]))
+            kind = cast("TokenKind", tag.lastgroup)
+            out.append(MarkdownToken(kind, tag[kind]))
             return tag.end()
-        return 0 if linked else self._link(at)
+        return 0 if linked else self._read_link(at)
 
-    def _link(self, at: int) -> int:
+    def _read_link(self, at: int) -> int:
         source, out = self._source, self._out
         if (masked := _MASKED.match(source, at)) and _VALID_URL.match(masked[2]):
             self._nested(masked[1]).read(linked=True)
-            out.append(Token("target", masked[2]))
+            out.append(MarkdownToken("target", masked[2]))
             return masked.end()
         if (angled := _ANGLED.match(source, at)) and _VALID_URL.match(angled[1]):
-            out.append(Token("url", angled[1]))
+            out.append(MarkdownToken("url", angled[1]))
             return angled.end()
         if (bare := _BARE.match(source, at)) and _VALID_URL.match(url := _trim_url(bare[0])):
-            out.append(Token("url", url))
+            out.append(MarkdownToken("url", url))
             return at + len(url)
         return 0
 
-    def _pair(self, at: int, *, linked: bool) -> int:
+    def _read_emphasis(self, at: int, *, linked: bool) -> int:
         source = self._source
         for mark in _PAIRS[source[at]]:
             start = at + len(mark)
             if not source.startswith(mark, at) or (mark == "_" and _in_word(source[at - 1 : at])):
                 continue
             if source.startswith("_ _", at) and not _in_word(source[at + 3 : at + 4]):
-                self._out.append(Token("text", " "))  # Bots write this for an empty line.
+                self._out.append(MarkdownToken("text", " "))  # Bots write this for an empty line.
                 return at + 3
             if len(mark) == 1 and not source[start : start + 1].strip():
                 continue
-            close = self._closing(start, mark)
+            close = self._find_closing(start, mark)
             is_triple = close and mark == "**" and source[start] == "*"
-            if is_triple and (outer_close := self._closing(start + 1, "*")) > close + 1:
+            if is_triple and (outer_close := self._find_closing(start + 1, "*")) > close + 1:
                 # In `***a** b*`, the single mark is the outer one.
                 self._nested(source[at + 1 : outer_close]).read(linked=linked)
                 return outer_close + 1
             inner = source[start:close]
             if close and mark == "||":
-                self._out.append(Token("spoiler"))
+                self._out.append(MarkdownToken("spoiler"))
                 self._nested(inner).read(linked=linked)
-                self._out.append(Token("spoiler_end"))
+                self._out.append(MarkdownToken("spoiler_end"))
                 return close + 2
             if close:
                 self._nested(inner).read(linked=linked)
                 return close + len(mark)
         return 0
 
-    def _closing(self, start: int, mark: str) -> int:
+    def _find_closing(self, start: int, mark: str) -> int:
         """Return where a mark closes that opened right before `start`, or 0."""
         source, passed = self._source, list[int]()
         dead_ends, search = self._dead_ends.setdefault(mark, set()), _MARK_STOPS[mark[0]].search
@@ -266,7 +270,7 @@ class _Parser:
             if stop[0] == "\\":
                 at += 1
             elif stop[0] == "`":
-                at = code[1] - 1 if (code := self._code(at)) else at
+                at = code[1] - 1 if (code := self._find_code_span(at)) else at
             elif len(mark) == 2:
                 if source.startswith(mark, at):  # Of `***`, the last two close.
                     return run.end() - 2 if (run := _RUN.match(source, at)) else at
@@ -282,7 +286,7 @@ class _Parser:
         dead_ends.update(passed)
         return 0
 
-    def _code(self, at: int) -> tuple[slice, int] | None:
+    def _find_code_span(self, at: int) -> tuple[slice, int] | None:
         """Return the content and the end of the code span that opens at a backtick."""
         ends, starts_by_length = self._backticks
         start = ends[bisect_left(ends, at + 1)]

@@ -4,7 +4,7 @@ import re
 import unicodedata
 from functools import lru_cache
 
-from hearth.core.emoji import spelled
+from hearth.core.text.emoji import normalize_emoji
 from hearth.core.text.emoji_names import NAMES
 
 _CODES = dict[str, str](re.findall(r"(\S+)=(\S+)", NAMES)) | {"simple_smile": "1f642"}
@@ -15,24 +15,26 @@ _LETTER_A, _TONE_2 = 0x1F1E6, 0x1F3FB
 
 
 @lru_cache(2048)
-def emoji_named(name: str) -> str | None:
+def emoji_for_shortcode(name: str) -> str | None:
     """Return a standard emoji, or None for the workspace's own ones."""
     tone, name = _TONE.search(name), name.partition("::")[0]
     if codes := _CODES.get(name):
-        emoji = spelled("".join(chr(int(each, 16)) for each in codes.split("+")))
+        emoji = normalize_emoji("".join(chr(int(code, 16)) for code in codes.split("+")))
     else:
-        emoji = by_rule(name)
+        emoji = derive_emoji(name)
     if emoji and tone:
-        return spelled(emoji[0] + chr(_TONE_2 + int(tone[1]) - 2) + emoji[1:]) or emoji
+        return normalize_emoji(emoji[0] + chr(_TONE_2 + int(tone[1]) - 2) + emoji[1:]) or emoji
     return emoji
 
 
-def by_rule(name: str) -> str | None:
+def derive_emoji(name: str) -> str | None:
     """Return the flag of a country, or the emoji that has this name in Unicode."""
     if flag := _FLAG.fullmatch(name):
-        return spelled("".join(chr(_LETTER_A + ord(each) - ord("a")) for each in flag[1]))
+        return normalize_emoji(
+            "".join(chr(_LETTER_A + ord(letter) - ord("a")) for letter in flag[1])
+        )
     try:
-        return spelled(unicodedata.lookup(name.replace("_", " ")))
+        return normalize_emoji(unicodedata.lookup(name.replace("_", " ")))
     except KeyError:
         return None
 
@@ -41,12 +43,16 @@ _SHORTCODE = re.compile(r"(?<![0-9A-Za-z]):(?=([\w+-]{1,64}(?:::skin-tone-[2-6])
 """The start of a name. Inside a word it is something else, such as `1:100:2` or `fe:ab:01`."""
 
 
-def with_emoji(text: str) -> str:
+def replace_shortcodes(text: str) -> str:
     """Replace names such as `:warning:` in a text that has no code and no URLs."""
     pieces, end = list[str](), 0
     for found in _SHORTCODE.finditer(text) if ":" in text else ():
         is_scope = text.endswith(":", end, found.start())  # As in `std::x::y`.
-        if found.start() >= end and not is_scope and (emoji := emoji_named(found[1].lower())):
+        if (
+            found.start() >= end
+            and not is_scope
+            and (emoji := emoji_for_shortcode(found[1].lower()))
+        ):
             pieces += text[end : found.start()], emoji
             end = found.end(1) + 1
     return "".join(pieces) + text[end:]

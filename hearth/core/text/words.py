@@ -13,7 +13,7 @@ from unicodedata import category
 
 from hearth.core.text.unicode import ACCENTS, INVISIBLE, VOWEL_POINTS, normalize
 
-GAP = "¶"
+PHRASE_BREAK = "¶"
 """A word that no text has. It keeps its neighbors from matching as one phrase."""
 
 _NUKTAS = "\u093c\u09bc\u0a3c\u0abc\u0b3c"
@@ -69,40 +69,40 @@ _WITHOUT_SPACES = (
 )
 
 
-class _Table(dict[int, str]):
+class _TranslationTable(dict[int, str]):
     """Translates characters. It remembers a limited number, as there are too many."""
 
     def __missing__(self, code: int) -> str:
-        found = _translated(code)
+        found = _translate_char(code)
         if len(self) > 8192:
             self.clear()
         self[code] = found
         return found
 
 
-def _translated(code: int) -> str:
+def _translate_char(code: int) -> str:
     """Return what a character becomes: itself, a word of its own, or a space between words."""
     character, kind = chr(code), category(chr(code))
     is_symbol = kind in ("So", "Sc", "Sm") and code > 0x7F
     is_new_emoji = kind == "Cn" and 0x1F300 <= code <= 0x1FAFF
-    if is_symbol or is_new_emoji or (kind[0] in "LMNC" and stands_alone(character)):
+    if is_symbol or is_new_emoji or (kind[0] in "LMNC" and is_unspaced_script(character)):
         return f" {character} "
     return character if kind[0] in "LMN" else " "
 
 
-def stands_alone(character: str) -> bool:
+def is_unspaced_script(character: str) -> bool:
     """Return whether a character is a word of its own."""
     code = ord(character)
     return any(first <= code <= last for first, last in _WITHOUT_SPACES)
 
 
-_TABLE = _Table()
+_TABLE = _TranslationTable()
 
-_ASCII = "".join(_translated(code).lower() for code in range(128)).encode().ljust(256)
+_ASCII = "".join(_translate_char(code).lower() for code in range(128)).encode().ljust(256)
 """The same for bytes, which is ten times as fast. It also makes letters small."""
 
 
-def words(text: str) -> list[str]:
+def tokenize(text: str) -> list[str]:
     """Return the words of a text in their order.
 
     They contain letters, numbers, marks and symbols only, nothing that has a meaning in SQL.
@@ -111,8 +111,8 @@ def words(text: str) -> list[str]:
         return text.encode().translate(_ASCII).decode().split()
     first, *others = _BETWEEN_KOREAN.split(fold(text))
     found = first.translate(_TABLE).split()
-    for each in others:
-        found += [GAP, *each.translate(_TABLE).split()]
+    for other in others:
+        found += [PHRASE_BREAK, *other.translate(_TABLE).split()]
     return found
 
 
@@ -125,21 +125,21 @@ def fold(text: str) -> str:
     return _VARIANT.sub(lambda found: VARIANTS.get(found[0]) or str(int(found[0])), bare)
 
 
-def findable_words(text: str) -> list[str]:
+def index_terms(text: str) -> list[str]:
     """Return the words of a text, followed by other spellings that should find it.
 
     These are Arabic and Hebrew words without their prefixes, the halves of Persian compounds,
     and German words with "ue" for "ü".
     """
-    found = words(text)
+    found = tokenize(text)
     if text.isascii():
         return found
     others: list[str] = []
     respelled, count = _RESPELLABLE.subn(
-        lambda each: _RESPELLED[each[0]], normalize("NFC", text).lower()
+        lambda match: _RESPELLED[match[0]], normalize("NFC", text).lower()
     )
     if count:
-        others += words(respelled)
+        others += tokenize(respelled)
     for word in found if _SEMITIC.search(text) else ():
         if prefixes := _PROCLITICS.match(word):
             others += [word[end:] for _, end in prefixes.regs if end > 0]
@@ -149,11 +149,11 @@ def findable_words(text: str) -> list[str]:
 def with_extras(found: list[str], extras: Sequence[str]) -> list[str]:
     """Return words followed by those of `extras` that are not among them."""
     known = set(found) if extras else ()
-    new = dict.fromkeys(each for each in extras if each not in known)
-    return [*found, GAP, *new] if new else found
+    new = dict.fromkeys(extra for extra in extras if extra not in known)
+    return [*found, PHRASE_BREAK, *new] if new else found
 
 
 def search_terms(query: str) -> list[str]:
-    """Return the terms of a search among names. Each must be part of a name's `words`."""
+    """Return the terms of a search among names. Each must be part of a name's `tokenize`."""
     parts = re.split(r"[\s!-/:-@\[-`{-~\u2010-\u2027\u3001\u3002]", fold(query))
-    return [term for each in parts if (term := " ".join(words(each)))]
+    return [term for part in parts if (term := " ".join(tokenize(part)))]

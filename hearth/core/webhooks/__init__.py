@@ -1,1 +1,1 @@
-"""Turns the requests of senders for Slack and of GitHub into messages."""
+"""Webhook models, and converters for Slack and GitHub payloads."""

@@ -8,23 +8,23 @@ from collections.abc import Callable
 
 from msgspec import Struct, field
 
-from hearth.core.models.embeds import Embed, EmbedAuthor
-from hearth.core.models.webhooks import WebhookExecute
-from hearth.core.webhooks.fitting import address, cut, fitted
+from hearth.core.messages.embeds import Embed, EmbedAuthor
+from hearth.core.webhooks.models import WebhookExecute
+from hearth.core.webhooks.truncation import shorten, truncate_embeds, valid_url
 
-MAX_BODY = 500
+MAX_BODY_LENGTH = 500
 """Maximum characters that are shown of a description or comment."""
 
-MAX_READ = 65_536
+MAX_INPUT_LENGTH = 65_536
 """Maximum characters that are read of such a text. GitHub has the same limit."""
 
-MAX_SUBJECT = 72
+MAX_SUBJECT_LENGTH = 72
 """Maximum characters that are shown of the first line of a commit."""
 
 MAX_COMMITS = 5
 """Maximum commits that are listed of a push."""
 
-GREEN, RED, VIOLET, BLUE, GREY = 0x2DA44E, 0xCF222E, 0x8250DF, 0x0969DA, 0x6E7781
+GREEN, RED, VIOLET, BLUE, GRAY = 0x2DA44E, 0xCF222E, 0x8250DF, 0x0969DA, 0x6E7781
 
 
 class GithubUser(Struct, kw_only=True):
@@ -125,202 +125,227 @@ class GithubDelivery(Struct, kw_only=True):
     check_suite: GithubCheckSuite | None = None
 
 
-def from_github(event: str, sent: GithubDelivery) -> WebhookExecute | None:
+def from_github(event: str, payload: GithubDelivery) -> WebhookExecute | None:
     """Return the message for a delivery, or None if its event or action is not shown."""
-    embed = EVENTS[event](sent) if event in EVENTS else None
+    embed = EMBED_BUILDERS[event](payload) if event in EMBED_BUILDERS else None
     if embed is None:
         return None
-    repository, sender = sent.repository or GithubRepository(), sent.sender or GithubUser()
+    repository, sender = payload.repository or GithubRepository(), payload.sender or GithubUser()
     if repository.full_name:
         embed.title = f"[{repository.full_name}] {embed.title}"
     embed.url = embed.url or repository.html_url
     embed.author = EmbedAuthor(name=sender.login, url=sender.html_url, icon_url=sender.avatar_url)
-    return WebhookExecute(embeds=fitted([embed]))
+    return WebhookExecute(embeds=truncate_embeds([embed]))
 
 
-def _body(text: str | None) -> str:
+def _excerpt(text: str | None) -> str:
     """Return the beginning of a text, without the hidden notes of templates."""
-    return cut(
-        re.sub(r"(?s)<!--.*?(?:-->|$)", "", (text or "")[:MAX_READ]).replace("\r\n", "\n"), MAX_BODY
+    return shorten(
+        re.sub(r"(?s)<!--.*?(?:-->|$)", "", (text or "")[:MAX_INPUT_LENGTH]).replace("\r\n", "\n"),
+        MAX_BODY_LENGTH,
     )
 
 
-def _literal(text: str) -> str:
+def _escape_markdown(text: str) -> str:
     """Return a text that Markdown shows as it is."""
     return re.sub(r"[\\*_~`|\[\]<]", r"\\\g<0>", text)
 
 
-def _push(sent: GithubDelivery) -> Embed | None:
-    commits, ref = sent.commits or [], sent.ref or ""
+def _push_embed(payload: GithubDelivery) -> Embed | None:
+    commits, ref = payload.commits or [], payload.ref or ""
     # The events create and delete tell of tags, and of branches without new commits.
-    if ref.startswith("refs/tags/") or not (commits or (sent.forced and sent.head_commit)):
+    if ref.startswith("refs/tags/") or not (commits or (payload.forced and payload.head_commit)):
         return None
     branch = ref.removeprefix("refs/heads/")
     title = f"{len(commits)} new commit{'s' * (len(commits) != 1)} on {branch}"
-    if sent.forced:
+    if payload.forced:
         title = f"Force push to {branch}"
-    listed = commits[:MAX_COMMITS] or ([sent.head_commit] if sent.head_commit else [])
-    lines = [_commit(each) for each in listed]
+    listed = commits[:MAX_COMMITS] or ([payload.head_commit] if payload.head_commit else [])
+    lines = [_format_commit(each) for each in listed]
     if len(commits) > MAX_COMMITS:
         lines.append(f"and {len(commits) - MAX_COMMITS} more")
-    url = commits[0].url if len(commits) == 1 else sent.compare
+    url = commits[0].url if len(commits) == 1 else payload.compare
     return Embed(
-        title=title, url=url, description="\n".join(lines), color=RED if sent.forced else BLUE
+        title=title, url=url, description="\n".join(lines), color=RED if payload.forced else BLUE
     )
 
 
-def _commit(commit: GithubCommit) -> str:
+def _format_commit(commit: GithubCommit) -> str:
     short = f"`{commit.id[:7]}`"
-    subject = _literal(cut(commit.message.strip().partition("\n")[0], MAX_SUBJECT))
+    subject = _escape_markdown(
+        shorten(commit.message.strip().partition("\n")[0], MAX_SUBJECT_LENGTH)
+    )
     author = commit.author and (commit.author.username or commit.author.name)
-    line = f"[{short}]({commit.url}) {subject}" if address(commit.url) else f"{short} {subject}"
-    return f"{line} ({_literal(cut(author, MAX_SUBJECT))})" if author else line
+    line = f"[{short}]({commit.url}) {subject}" if valid_url(commit.url) else f"{short} {subject}"
+    return f"{line} ({_escape_markdown(shorten(author, MAX_SUBJECT_LENGTH))})" if author else line
 
 
-def _ref(sent: GithubDelivery, deed: str) -> Embed:
-    return Embed(title=f"{(sent.ref_type or 'branch').capitalize()} {deed}: {sent.ref}", color=GREY)
+def _ref_embed(payload: GithubDelivery, action: str) -> Embed:
+    return Embed(
+        title=f"{(payload.ref_type or 'branch').capitalize()} {action}: {payload.ref}", color=GRAY
+    )
 
 
-_DEEDS = {
+_ACTIONS = {
     "opened": ("opened", GREEN),
     "created": ("started", GREEN),
     "reopened": ("reopened", GREEN),
     "ready_for_review": ("ready for review", GREEN),
     "closed": ("closed", RED),
 }
-"""The actions of issues, pull requests and discussions that are shown, with word and colour."""
+"""The actions of issues, pull requests and discussions that are shown, with word and color."""
 
 
-def _named(topic: GithubTopic) -> str:
+def _format_topic(topic: GithubTopic) -> str:
     return f"#{topic.number}: {topic.title or ''}"
 
 
-def _topic(sent: GithubDelivery, kind: str, topic: GithubTopic | None) -> Embed | None:
-    if topic is None or sent.action not in _DEEDS:
+def _topic_embed(payload: GithubDelivery, kind: str, topic: GithubTopic | None) -> Embed | None:
+    if topic is None or payload.action not in _ACTIONS:
         return None
-    deed, color = _DEEDS[sent.action]
-    if sent.action == "closed" and topic.merged:
-        deed, color = "merged", VIOLET
+    action, color = _ACTIONS[payload.action]
+    if payload.action == "closed" and topic.merged:
+        action, color = "merged", VIOLET
     return Embed(
-        title=f"{kind} #{topic.number} {deed}: {topic.title or ''}",
+        title=f"{kind} #{topic.number} {action}: {topic.title or ''}",
         url=topic.html_url,
-        description=_body(topic.body) if sent.action in ("opened", "created") else None,
+        description=_excerpt(topic.body) if payload.action in ("opened", "created") else None,
         color=color,
     )
 
 
-def _said(title: str, comment: GithubComment, color: int = GREY) -> Embed:
-    return Embed(title=title, url=comment.html_url, description=_body(comment.body), color=color)
+def _text_embed(title: str, comment: GithubComment, color: int = GRAY) -> Embed:
+    return Embed(title=title, url=comment.html_url, description=_excerpt(comment.body), color=color)
 
 
-def _comment(sent: GithubDelivery, kind: str, topic: GithubTopic | None) -> Embed | None:
-    if sent.action != "created" or topic is None or not isinstance(sent.comment, GithubComment):
+def _comment_embed(payload: GithubDelivery, kind: str, topic: GithubTopic | None) -> Embed | None:
+    if (
+        payload.action != "created"
+        or topic is None
+        or not isinstance(payload.comment, GithubComment)
+    ):
         return None
     kind = "pull request" if topic.pull_request else kind
-    return _said(f"Comment on {kind} {_named(topic)}", sent.comment)
+    return _text_embed(f"Comment on {kind} {_format_topic(topic)}", payload.comment)
 
 
-def _commit_comment(sent: GithubDelivery) -> Embed | None:
-    if sent.action != "created" or not isinstance(sent.comment, GithubComment):
+def _commit_comment_embed(payload: GithubDelivery) -> Embed | None:
+    if payload.action != "created" or not isinstance(payload.comment, GithubComment):
         return None
-    return _said(f"Comment on commit {(sent.comment.commit_id or '')[:7]}", sent.comment)
+    return _text_embed(
+        f"Comment on commit {(payload.comment.commit_id or '')[:7]}", payload.comment
+    )
 
 
-def _review(sent: GithubDelivery) -> Embed | None:
-    review, topic = sent.review, sent.pull_request
-    if sent.action != "submitted" or review is None or topic is None:
+def _review_embed(payload: GithubDelivery) -> Embed | None:
+    review, topic = payload.review, payload.pull_request
+    if payload.action != "submitted" or review is None or topic is None:
         return None
     match (review.state or "").lower():
         case "approved":
-            return _said(f"Approved pull request {_named(topic)}", review, GREEN)
+            return _text_embed(f"Approved pull request {_format_topic(topic)}", review, GREEN)
         case "changes_requested":
-            return _said(f"Changes requested in pull request {_named(topic)}", review, RED)
+            return _text_embed(
+                f"Changes requested in pull request {_format_topic(topic)}", review, RED
+            )
         case _:
             # A review without a text only holds comments, and each of them has its own event.
-            return _said(f"Review of pull request {_named(topic)}", review) if review.body else None
+            return (
+                _text_embed(f"Review of pull request {_format_topic(topic)}", review)
+                if review.body
+                else None
+            )
 
 
-def _discussion(sent: GithubDelivery) -> Embed | None:
-    if sent.action == "answered" and sent.discussion and sent.answer:
-        return _said(f"Answer to discussion {_named(sent.discussion)}", sent.answer, VIOLET)
-    return _topic(sent, "Discussion", sent.discussion)
+def _discussion_embed(payload: GithubDelivery) -> Embed | None:
+    if payload.action == "answered" and payload.discussion and payload.answer:
+        return _text_embed(
+            f"Answer to discussion {_format_topic(payload.discussion)}", payload.answer, VIOLET
+        )
+    return _topic_embed(payload, "Discussion", payload.discussion)
 
 
-def _release(sent: GithubDelivery) -> Embed | None:
-    release = sent.release
-    if sent.action != "published" or release is None:
+def _release_embed(payload: GithubDelivery) -> Embed | None:
+    release = payload.release
+    if payload.action != "published" or release is None:
         return None
     title = f"Release published: {release.name or release.tag_name}"
-    return Embed(title=title, url=release.html_url, description=_body(release.body), color=GREEN)
+    return Embed(title=title, url=release.html_url, description=_excerpt(release.body), color=GREEN)
 
 
-_RESULTS = {
+_CONCLUSIONS = {
     "success": ("passed", GREEN),
     "failure": ("failed", RED),
     "startup_failure": ("failed to start", RED),
     "timed_out": ("timed out", RED),
     "action_required": ("waiting for approval", RED),
-    "cancelled": ("cancelled", GREY),
+    "cancelled": ("cancelled", GRAY),
 }
 """The conclusions of checks that are shown. Skipped and neutral checks tell nothing."""
 
 
-def _check(
+def _check_embed(
     name: str, conclusion: str | None, suite: GithubCheckSuite, url: str | None
 ) -> Embed | None:
-    if conclusion not in _RESULTS:
+    if conclusion not in _CONCLUSIONS:
         return None
-    result, color = _RESULTS[conclusion]
-    where = suite.head_branch or (suite.head_sha or "")[:7]
-    return Embed(title=f"{name} {result} on {where}", url=url, color=color)
+    result, color = _CONCLUSIONS[conclusion]
+    ref = suite.head_branch or (suite.head_sha or "")[:7]
+    return Embed(title=f"{name} {result} on {ref}", url=url, color=color)
 
 
-def _check_run(sent: GithubDelivery) -> Embed | None:
-    run = sent.check_run
-    if sent.action != "completed" or run is None:
+def _check_run_embed(payload: GithubDelivery) -> Embed | None:
+    run = payload.check_run
+    if payload.action != "completed" or run is None:
         return None
-    return _check(f"Check {run.name}", run.conclusion, run.check_suite, run.html_url)
+    return _check_embed(f"Check {run.name}", run.conclusion, run.check_suite, run.html_url)
 
 
-def _check_suite(sent: GithubDelivery) -> Embed | None:
-    suite, home = sent.check_suite, sent.repository and sent.repository.html_url
-    if sent.action != "completed" or suite is None:
+def _check_suite_embed(payload: GithubDelivery) -> Embed | None:
+    suite, repository_url = payload.check_suite, payload.repository and payload.repository.html_url
+    if payload.action != "completed" or suite is None:
         return None
     name = f"Checks of {suite.app.name}" if suite.app and suite.app.name else "Checks"
-    url = f"{home}/commit/{suite.head_sha}/checks" if home and suite.head_sha else None
-    return _check(name, suite.conclusion, suite, url)
+    url = (
+        f"{repository_url}/commit/{suite.head_sha}/checks"
+        if repository_url and suite.head_sha
+        else None
+    )
+    return _check_embed(name, suite.conclusion, suite, url)
 
 
-def _fork(sent: GithubDelivery) -> Embed | None:
-    fork = sent.forkee
-    return fork and Embed(title=f"Forked to {fork.full_name}", url=fork.html_url, color=GREY)
+def _fork_embed(payload: GithubDelivery) -> Embed | None:
+    fork = payload.forkee
+    return fork and Embed(title=f"Forked to {fork.full_name}", url=fork.html_url, color=GRAY)
 
 
-def _member(sent: GithubDelivery) -> Embed | None:
-    if sent.action != "added" or sent.member is None:
+def _member_embed(payload: GithubDelivery) -> Embed | None:
+    if payload.action != "added" or payload.member is None:
         return None
-    title = f"Collaborator added: {sent.member.login}"
-    return Embed(title=title, url=sent.member.html_url, color=GREY)
+    title = f"Collaborator added: {payload.member.login}"
+    return Embed(title=title, url=payload.member.html_url, color=GRAY)
 
 
-EVENTS: dict[str, Callable[[GithubDelivery], Embed | None]] = {
-    "check_run": _check_run,
-    "check_suite": _check_suite,
-    "commit_comment": _commit_comment,
-    "create": lambda sent: _ref(sent, "created"),
-    "delete": lambda sent: _ref(sent, "deleted"),
-    "discussion": _discussion,
-    "discussion_comment": lambda sent: _comment(sent, "discussion", sent.discussion),
-    "fork": _fork,
-    "issue_comment": lambda sent: _comment(sent, "issue", sent.issue),
-    "issues": lambda sent: _topic(sent, "Issue", sent.issue),
-    "member": _member,
-    "public": lambda sent: Embed(title="The repository is public now", color=GREEN),
-    "pull_request": lambda sent: _topic(sent, "Pull request", sent.pull_request),
-    "pull_request_review": _review,
-    "pull_request_review_comment": lambda sent: _comment(sent, "pull request", sent.pull_request),
-    "push": _push,
-    "release": _release,
-    "watch": lambda sent: Embed(title="New star", color=GREY),
+EMBED_BUILDERS: dict[str, Callable[[GithubDelivery], Embed | None]] = {
+    "check_run": _check_run_embed,
+    "check_suite": _check_suite_embed,
+    "commit_comment": _commit_comment_embed,
+    "create": lambda payload: _ref_embed(payload, "created"),
+    "delete": lambda payload: _ref_embed(payload, "deleted"),
+    "discussion": _discussion_embed,
+    "discussion_comment": lambda payload: _comment_embed(payload, "discussion", payload.discussion),
+    "fork": _fork_embed,
+    "issue_comment": lambda payload: _comment_embed(payload, "issue", payload.issue),
+    "issues": lambda payload: _topic_embed(payload, "Issue", payload.issue),
+    "member": _member_embed,
+    "public": lambda payload: Embed(title="The repository is public now", color=GREEN),
+    "pull_request": lambda payload: _topic_embed(payload, "Pull request", payload.pull_request),
+    "pull_request_review": _review_embed,
+    "pull_request_review_comment": lambda payload: _comment_embed(
+        payload, "pull request", payload.pull_request
+    ),
+    "push": _push_embed,
+    "release": _release_embed,
+    "watch": lambda payload: Embed(title="New star", color=GRAY),
 }
 """The embed for each event that is shown."""

@@ -10,24 +10,24 @@ from typing import TypeVar
 
 from msgspec import Struct
 
-from hearth.core import display_names
-from hearth.core.markdown_writer import link
-from hearth.core.models.embeds import Embed, EmbedAuthor, EmbedField, EmbedFooter, EmbedMedia
-from hearth.core.models.messages import AllowedMentions
-from hearth.core.models.webhooks import NAME_LENGTH, WebhookExecute
-from hearth.core.text.shortcodes import with_emoji
-from hearth.core.webhooks.fitting import MAX_FIELDS, address, cut, fitted
+from hearth.core.guilds import display_names
+from hearth.core.messages.embeds import Embed, EmbedAuthor, EmbedField, EmbedFooter, EmbedMedia
+from hearth.core.messages.models import AllowedMentions
+from hearth.core.serialization import timestamp
+from hearth.core.text.markdown_writer import link
+from hearth.core.text.shortcodes import replace_shortcodes
+from hearth.core.webhooks.models import MAX_NAME_LENGTH, WebhookExecute
 from hearth.core.webhooks.slack_text import (
-    MAX_READ,
+    MAX_INPUT_LENGTH,
     SlackConverter,
     SlackElement,
     SlackPart,
     SlackText,
-    plain_text,
+    strip_links,
 )
-from hearth.core.wire import timestamp
+from hearth.core.webhooks.truncation import MAX_FIELDS, shorten, truncate_embeds, valid_url
 
-MAX_CONTENT = 2000
+MAX_CONTENT_LENGTH = 2000
 """Maximum characters of a message."""
 
 MAX_BLOCKS = 50
@@ -37,7 +37,7 @@ T = TypeVar("T")
 
 COLORS = {"good": 0x2EB67D, "warning": 0xECB22E, "danger": 0xE01E5A}
 
-_SHOWN_BLOCKS = frozenset(
+_SUPPORTED_BLOCKS = frozenset(
     ("section", "header", "context", "actions", "divider", "image", "video", "table", "rich_text")
 )
 
@@ -117,136 +117,160 @@ class SlackMessage(Struct, kw_only=True):
     blocks: list[SlackBlock] | None = None
 
 
-def from_slack(sent: SlackMessage) -> WebhookExecute:
+def from_slack(payload: SlackMessage) -> WebhookExecute:
     """Return the message that a sender for Slack means."""
-    attachments = (sent.attachments or [])[:MAX_BLOCKS]
-    reader = SlackReader()
-    texts = [reader.blocks(sent.blocks) or reader.markdown(sent.text)]
-    texts += [reader.markdown(each.pretext) for each in attachments]
+    attachments = (payload.attachments or [])[:MAX_BLOCKS]
+    converter = SlackBlockConverter()
+    texts = [converter.convert_blocks(payload.blocks) or converter.convert_mrkdwn(payload.text)]
+    texts += [converter.convert_mrkdwn(attachment.pretext) for attachment in attachments]
     # Only Slack's own marks ask for everybody, and only outside of attachments.
-    mentions = AllowedMentions(parse=["users", "everyone"] if reader.everyone else ["users"])
-    name = cut(display_names.clean((sent.username or "")[:MAX_READ]), NAME_LENGTH)
+    mentions = AllowedMentions(
+        parse=["users", "everyone"] if converter.mentions_everyone else ["users"]
+    )
+    name = shorten(
+        display_names.clean_name((payload.username or "")[:MAX_INPUT_LENGTH]), MAX_NAME_LENGTH
+    )
     return WebhookExecute(
-        content=cut("\n".join(filter(None, texts)), MAX_CONTENT),
-        embeds=fitted(embed_of(reader, each) for each in attachments),
+        content=shorten("\n".join(filter(None, texts)), MAX_CONTENT_LENGTH),
+        embeds=truncate_embeds(
+            attachment_to_embed(converter, attachment) for attachment in attachments
+        ),
         allowed_mentions=mentions,
-        username=None if display_names.fault(name, 0, NAME_LENGTH) else name,
-        avatar_url=address(sent.icon_url),
+        username=None if display_names.name_problem(name, 0, MAX_NAME_LENGTH) else name,
+        avatar_url=valid_url(payload.icon_url),
     )
 
 
-def embed_of(reader: "SlackReader", sent: SlackAttachment) -> Embed:
+def attachment_to_embed(converter: "SlackBlockConverter", payload: SlackAttachment) -> Embed:
     """Return an attachment as an embed, which can exceed the limits."""
-    description = "\n".join(filter(None, (reader.markdown(sent.text), reader.blocks(sent.blocks))))
-    if not (description or sent.title or sent.fields or sent.pretext):
-        description = reader.markdown(sent.fallback)
-    actions = (sent.actions or [])[:MAX_BLOCKS]
-    if links := " · ".join(filter(None, (reader.link(each.text, each.url) for each in actions))):
+    description = "\n".join(
+        filter(
+            None, (converter.convert_mrkdwn(payload.text), converter.convert_blocks(payload.blocks))
+        )
+    )
+    if not (description or payload.title or payload.fields or payload.pretext):
+        description = converter.convert_mrkdwn(payload.fallback)
+    actions = (payload.actions or [])[:MAX_BLOCKS]
+    if links := " · ".join(
+        filter(None, (converter.convert_link(action.text, action.url) for action in actions))
+    ):
         description = f"{description}\n{links}".strip()
     fields = [
         EmbedField(
-            name=reader.label(each.title or each.name).strip() or _BLANK,
-            value=reader.markdown("" if each.value is None else str(each.value)) or _BLANK,
+            name=converter.convert_label(each.title or each.name).strip() or _BLANK,
+            value=converter.convert_mrkdwn("" if each.value is None else str(each.value)) or _BLANK,
             inline=each.short or each.inline,
         )
-        for each in (sent.fields or [])[:MAX_FIELDS]
+        for each in (payload.fields or [])[:MAX_FIELDS]
     ]
-    author = reader.label(sent.author_name)
+    author = converter.convert_label(payload.author_name)
     return Embed(
-        title=reader.label(sent.title),
-        url=sent.title_link,
+        title=converter.convert_label(payload.title),
+        url=payload.title_link,
         description=description,
-        color=_color(sent.color or ""),
-        timestamp=_time(sent.ts),
-        author=EmbedAuthor(name=author, url=sent.author_link, icon_url=sent.author_icon),
-        footer=EmbedFooter(text=reader.label(sent.footer), icon_url=sent.footer_icon),
-        image=EmbedMedia(url=sent.image_url),
-        thumbnail=EmbedMedia(url=sent.thumb_url),
+        color=_parse_color(payload.color or ""),
+        timestamp=_parse_timestamp(payload.ts),
+        author=EmbedAuthor(name=author, url=payload.author_link, icon_url=payload.author_icon),
+        footer=EmbedFooter(
+            text=converter.convert_label(payload.footer), icon_url=payload.footer_icon
+        ),
+        image=EmbedMedia(url=payload.image_url),
+        thumbnail=EmbedMedia(url=payload.thumb_url),
         fields=fields,
     )
 
 
-def _color(text: str) -> int | None:
-    found = re.fullmatch(r"#?((?:[0-9a-fA-F]{3}){1,2})", text)
-    if found is None:
+def _parse_color(text: str) -> int | None:
+    match = re.fullmatch(r"#?((?:[0-9a-fA-F]{3}){1,2})", text)
+    if match is None:
         return COLORS.get(text)
-    return int(found[1] if len(found[1]) == 6 else "".join(digit * 2 for digit in found[1]), 16)
+    return int(match[1] if len(match[1]) == 6 else "".join(digit * 2 for digit in match[1]), 16)
 
 
-def _time(seconds: float | str | None) -> str | None:
+def _parse_timestamp(seconds: float | str | None) -> str | None:
     try:
-        whole = int(float(seconds or 0))
+        epoch_s = int(float(seconds or 0))
     except (ValueError, OverflowError):
         return None
-    return timestamp(whole * 1000) if 0 < whole < 1 << 35 else None
+    return timestamp(epoch_s * 1000) if 0 < epoch_s < 1 << 35 else None
 
 
-class SlackReader(SlackConverter):
+class SlackBlockConverter(SlackConverter):
     """Converts the blocks of one message to Markdown."""
 
     def __init__(self) -> None:
         super().__init__()
-        self._label_budget = 3 * self.max_text
+        self._label_budget = 3 * self.max_text_length
         """Separate from the budget of texts, so that a long text leaves room for its title."""
 
-    def blocks(self, blocks: Sequence[SlackBlock] | None) -> str:
+    def convert_blocks(self, blocks: Sequence[SlackBlock] | None) -> str:
         """Return the texts and links of blocks, each block on a line of its own."""
-        lines = (line for block in self._affordable(blocks) for line in self._lines(block))
+        lines = (line for block in self._within_budget(blocks) for line in self._block_lines(block))
         return "\n".join(filter(None, lines))
 
-    def _affordable(self, items: Sequence[T] | None) -> Iterator[T]:
+    def _within_budget(self, items: Sequence[T] | None) -> Iterator[T]:
         """Yield the first items of a list while the budget lasts. Empty items cost work too."""
-        return takewhile(lambda _: self._spend(), (items or ())[:MAX_BLOCKS])
+        return takewhile(lambda _: self._spend_budget(), (items or ())[:MAX_BLOCKS])
 
-    def _lines(self, block: SlackBlock) -> Iterator[str]:
+    def _block_lines(self, block: SlackBlock) -> Iterator[str]:
         if block.type == "markdown" and isinstance(block.text, str):
-            yield self._take(block.text)
+            yield self._take_text(block.text)
             return
-        self.skipped += block.type not in _SHOWN_BLOCKS
-        yield from map(self._row, takewhile(lambda _: self._spend(), block.rows or ()))
-        yield self.link(block.title, block.title_url or block.video_url)
-        text, elements = self._text(block.text), self._affordable(block.elements)
+        self.skipped += block.type not in _SUPPORTED_BLOCKS
+        yield from map(
+            self._convert_row, takewhile(lambda _: self._spend_budget(), block.rows or ())
+        )
+        yield self.convert_link(block.title, block.title_url or block.video_url)
+        text, elements = self._convert_text(block.text), self._within_budget(block.elements)
         yield f"### {text}" if block.type == "header" and text else text
-        yield from map(self._text, self._affordable(block.fields))
+        yield from map(self._convert_text, self._within_budget(block.fields))
         if block.type == "rich_text":
-            yield self.rich_text(block.elements or ())
-        elif line := " · ".join(filter(None, map(self._element, elements))):
+            yield self.convert_rich_text(block.elements or ())
+        elif line := " · ".join(filter(None, map(self._convert_element, elements))):
             yield f"-# {line}" if block.type == "context" else line
         if block.accessory is not None:
-            yield self._element(block.accessory)
-        if block.image_url and address(block.image_url) and self._take(block.image_url):
-            yield link(self._take(block.alt_text), block.image_url)
+            yield self._convert_element(block.accessory)
+        if block.image_url and valid_url(block.image_url) and self._take_text(block.image_url):
+            yield link(self._take_text(block.alt_text), block.image_url)
 
-    def label(self, text: str | None) -> str:
+    def convert_label(self, text: str | None) -> str:
         """Return a text for a place without Markdown, such as a title."""
-        text = (text or "")[: min(MAX_READ, self._label_budget)]
+        text = (text or "")[: min(MAX_INPUT_LENGTH, self._label_budget)]
         self._label_budget -= len(text)
-        return with_emoji(plain_text(text))
+        return replace_shortcodes(strip_links(text))
 
-    def link(self, label: str | SlackText | None, url: str | None) -> str:
+    def convert_link(self, label: str | SlackText | None, url: str | None) -> str:
         """Return a link, or nothing without a valid URL."""
-        if not (url and self._spend() and address(url) and self._take(url)):
+        if not (url and self._spend_budget() and valid_url(url) and self._take_text(url)):
             return ""
-        return link(self.plain(label.text if isinstance(label, SlackText) else label), url)
+        return link(self.to_plain_text(label.text if isinstance(label, SlackText) else label), url)
 
-    def _row(self, cells: Sequence[SlackCell | None]) -> str:
+    def _convert_row(self, cells: Sequence[SlackCell | None]) -> str:
         """Return a table row as one line, because Markdown in messages has no tables."""
         texts = (
-            self.rich_text(cell.elements or ())
-            or self.literal("" if cell.text is None else str(cell.text))
-            for cell in self._affordable(cells)
+            self.convert_rich_text(cell.elements or ())
+            or self.convert_literal("" if cell.text is None else str(cell.text))
+            for cell in self._within_budget(cells)
             if cell is not None
         )
         return " | ".join(texts).replace("\n", " ")
 
-    def _element(self, element: SlackElement) -> str:
+    def _convert_element(self, element: SlackElement) -> str:
         """Return a text, or a button that is a link. Nothing would answer other buttons."""
-        if linked := self.link(element.text, element.url):
+        if linked := self.convert_link(element.text, element.url):
             return linked
         text = element.text
-        return self._text(SlackText(type=element.type, text=text)) if isinstance(text, str) else ""
+        return (
+            self._convert_text(SlackText(type=element.type, text=text))
+            if isinstance(text, str)
+            else ""
+        )
 
-    def _text(self, text: str | SlackText | None) -> str:
+    def _convert_text(self, text: str | SlackText | None) -> str:
         if not isinstance(text, SlackText):
-            return self.markdown(text)
-        return self.literal(text.text) if text.type == "plain_text" else self.markdown(text.text)
+            return self.convert_mrkdwn(text)
+        return (
+            self.convert_literal(text.text)
+            if text.type == "plain_text"
+            else self.convert_mrkdwn(text.text)
+        )

@@ -7,8 +7,8 @@ from itertools import groupby
 from msgspec import Struct
 from msgspec.structs import replace
 
-from hearth.core.emoji import spelled
-from hearth.core.markdown_writer import (
+from hearth.core.text.emoji import normalize_emoji
+from hearth.core.text.markdown_writer import (
     BOLD,
     ITALIC,
     STRIKE,
@@ -18,10 +18,10 @@ from hearth.core.markdown_writer import (
     code_block,
     write_line,
 )
-from hearth.core.text.shortcodes import emoji_named
-from hearth.core.webhooks.fitting import address
+from hearth.core.text.shortcodes import emoji_for_shortcode
+from hearth.core.webhooks.truncation import valid_url
 
-MAX_READ = 8000
+MAX_INPUT_LENGTH = 8000
 """Maximum characters that a webhook converts of one text. No message shows as many."""
 
 MAX_INDENT = 8
@@ -49,7 +49,7 @@ class SlackStyle(Struct, kw_only=True):
 
 
 class SlackElement(Struct, kw_only=True):
-    """A part of a block: a text, a picture, a link or a button, or a run of rich text."""
+    """A part of a block: a text, an image, a link or a button, or a run of rich text."""
 
     type: str | None = None
     text: str | SlackText | None = None
@@ -106,14 +106,14 @@ _MARKS = {"*": BOLD, "_": ITALIC, "~": STRIKE}
 _BROADCASTS = dict.fromkeys(("!channel", "!everyone", "!group"), "@everyone") | {"!here": "@here"}
 
 
-def unescaped(text: str) -> str:
+def unescape_entities(text: str) -> str:
     """Return a text without Slack's three entities."""
     return text.replace("&lt;", "<").replace("&gt;", ">").replace("&amp;", "&")
 
 
-def plain_text(text: str) -> str:
+def strip_links(text: str) -> str:
     """Return a text for a place without links."""
-    return unescaped(re.sub(_ANGLED, lambda found: found["label"] or found["target"], text))
+    return unescape_entities(re.sub(_ANGLED, lambda match: match["label"] or match["target"], text))
 
 
 class SlackConverter:
@@ -121,80 +121,82 @@ class SlackConverter:
 
     keeps_markdown = True
     """Whether Markdown such as `**bold**` works too. Senders to Discord's webhooks rely on it."""
-    max_text = MAX_READ
+    max_text_length = MAX_INPUT_LENGTH
 
     def __init__(self) -> None:
-        self.everyone = False
+        self.mentions_everyone = False
         """Whether a text has notified the whole channel."""
         self.skipped: int = 0
         """The number of elements that could not be converted."""
-        self._budget = 3 * self.max_text
+        self._budget = 3 * self.max_text_length
 
-    def markdown(self, text: str | None) -> str:
+    def convert_mrkdwn(self, text: str | None) -> str:
         """Return mrkdwn as Markdown."""
-        text = self._take(text)
+        text = self._take_text(text)
         if not _SIGNIFICANT.search(text):
             return text.strip()
         lines = self._quoted_lines(text)
         paragraphs: list[str] = []
         for quoted, group in groupby(lines, key=lambda line: line[0]):
-            paragraph = "\n".join(self._line(line) for _, line in group)
+            paragraph = "\n".join(self._convert_line(line) for _, line in group)
             paragraphs.append(block_quote(paragraph) if quoted else paragraph)
         return "\n".join(paragraphs).strip()
 
-    def literal(self, text: str | None) -> str:
+    def convert_literal(self, text: str | None) -> str:
         """Return a text in which Slack shows no styles as Markdown."""
-        lines = self._take(text).split("\n")
-        return "\n".join(write_line(self._spans(line, _LITERAL_TOKEN)) for line in lines).strip()
+        lines = self._take_text(text).split("\n")
+        return "\n".join(
+            write_line(self._parse_spans(line, _LITERAL_TOKEN)) for line in lines
+        ).strip()
 
-    def plain(self, text: str | None) -> str:
+    def to_plain_text(self, text: str | None) -> str:
         """Return the words of mrkdwn as one line without markup, such as for a name."""
-        lines = self._quoted_lines(self._take(text).replace("```", " "))
-        words = (self._words(self._spans(line, _TOKEN)) for _, line in lines)
+        lines = self._quoted_lines(self._take_text(text).replace("```", " "))
+        words = (self._join_text(self._parse_spans(line, _TOKEN)) for _, line in lines)
         return " ".join(" ".join(words).split())
 
-    def rich_text(self, parts: Iterable[SlackPart]) -> str:
-        """Return the elements of a `rich_text` block as Markdown."""
+    def convert_rich_text(self, parts: Iterable[SlackPart]) -> str:
+        """Return the elements of a `convert_rich_text` block as Markdown."""
         paragraphs: list[str] = []
         depth = -1
         for part in parts:
-            if not self._spend():
+            if not self._spend_budget():
                 break
             if part.type == "rich_text_list":
                 # Markdown cannot skip a level.
                 depth = max(0, min(part.indent or 0, depth + 1, MAX_INDENT))
                 text = "\n".join(self._list_items(part, depth))
             elif part.type == "rich_text_preformatted":
-                code = self._words(self._runs(part.elements))
+                code = self._join_text(self._convert_runs(part.elements))
                 depth, text = -1, code_block(code, part.language or "")
             else:
-                depth, text = -1, self._paragraph(part.elements)
+                depth, text = -1, self._convert_paragraph(part.elements)
             quoted = part.type == "rich_text_quote" or part.border
             paragraphs.append(block_quote(text) if quoted else text)
         return "\n".join(paragraphs).strip()
 
-    def mention(self, sign: str, id: str, label: str | None) -> Span:
+    def resolve_mention(self, sign: str, id: str, label: str | None) -> Span:
         """Return the mention of a user (`@`), a channel (`#`) or a user group (`^`)."""
         sign = sign.replace("^", "@")
         return Span(sign + (label or id).removeprefix(sign))
 
-    def emoji(self, name: str) -> str | None:
+    def resolve_emoji(self, name: str) -> str | None:
         """Return the emoji with a name, or None to leave the name as text."""
-        return emoji_named(name)
+        return emoji_for_shortcode(name)
 
-    def words_of(self, span: Span) -> str:
+    def span_text(self, span: Span) -> str:
         """Return what stands for a span where Markdown has no effect."""
         return span.text or span.url or ""
 
-    def _words(self, spans: Iterable[Span]) -> str:
-        return "".join(map(self.words_of, spans))
+    def _join_text(self, spans: Iterable[Span]) -> str:
+        return "".join(map(self.span_text, spans))
 
-    def _take(self, text: str | None) -> str:
-        text = (text or "")[: max(0, min(self.max_text, self._budget))]
+    def _take_text(self, text: str | None) -> str:
+        text = (text or "")[: max(0, min(self.max_text_length, self._budget))]
         self._budget -= len(text) + _MARK_COST * sum(map(text.count, "*_~\n"))
         return text.replace("\r\n", "\n")
 
-    def _spend(self) -> bool:
+    def _spend_budget(self) -> bool:
         self._budget -= _ELEMENT_COST
         return self._budget > 0
 
@@ -209,27 +211,27 @@ class SlackConverter:
             rest = rest or bool(quote and quote["rest"])
             yield rest or bool(quote), line[quote.end() if quote else 0 : -1]
 
-    def _line(self, line: str) -> str:
+    def _convert_line(self, line: str) -> str:
         pattern = _TOKEN_OR_MARKDOWN if self.keeps_markdown else _TOKEN
         parts = _FENCED.split(line)
-        parts[::2] = [part and write_line(self._spans(part, pattern)) for part in parts[::2]]
+        parts[::2] = [part and write_line(self._parse_spans(part, pattern)) for part in parts[::2]]
         for index in range(1, len(parts), 2):
-            code = self._code(parts[index])
+            code = self._convert_code(parts[index])
             parts[index] = f"```{code}```" if self.keeps_markdown else code_block(code)
         return "".join(parts)
 
-    def _code(self, code: str) -> str:
+    def _convert_code(self, code: str) -> str:
         """Return code without the links and mentions that Slack has put into it."""
 
-        def words(found: re.Match[str]) -> str:
-            return self.words_of(self._angled(found["target"], found["label"]))
+        def words(match: re.Match[str]) -> str:
+            return self.span_text(self._parse_angle_brackets(match["target"], match["label"]))
 
-        everyone = self.everyone
-        code = unescaped(re.sub(_ANGLED, words, code))
-        self.everyone = everyone
+        everyone = self.mentions_everyone
+        code = unescape_entities(re.sub(_ANGLED, words, code))
+        self.mentions_everyone = everyone
         return code
 
-    def _spans(self, line: str, pattern: re.Pattern[str]) -> list[Span]:
+    def _parse_spans(self, line: str, pattern: re.Pattern[str]) -> list[Span]:
         """Parse one line. A mark opens at the start of a word, and closes at the end of one."""
         spans: list[Span] = []
         opened: dict[str, int] = {}
@@ -237,10 +239,10 @@ class SlackConverter:
         for token in pattern.finditer(line):
             start, end, sign = token.start(), token.end(), token[0]
             if start > position:
-                spans.append(Span(unescaped(line[position:start])))
+                spans.append(Span(unescape_entities(line[position:start])))
             position = end
             if sign not in _MARKS:
-                spans.append(self._token(token))
+                spans.append(self._parse_token(token))
                 continue
             before, after = line[start - 1 : start] or " ", line[end : end + 1] or " "
             if sign in opened and not before.isspace() and not after.isalnum():
@@ -251,70 +253,80 @@ class SlackConverter:
             if not (before.isalnum() or before == "\\" or after.isspace()):
                 opened[sign] = len(spans)
             spans.append(Span(sign))
-        return [*spans, Span(unescaped(line[position:]))]
+        return [*spans, Span(unescape_entities(line[position:]))]
 
-    def _token(self, token: re.Match[str]) -> Span:
+    def _parse_token(self, token: re.Match[str]) -> Span:
         match token.lastgroup:
             case "target" | "label":
-                return self._angled(token["target"], token["label"])
+                return self._parse_angle_brackets(token["target"], token["label"])
             case "code":
-                return Span(self._code(token["code"]), "code")
+                return Span(self._convert_code(token["code"]), "code")
             case "emoji":
-                return Span(self.emoji(token["emoji"]) or token[0])
+                return Span(self.resolve_emoji(token["emoji"]) or token[0])
             case "markdown":
                 return Span(token[0].replace("&amp;", "&"), "raw")
             case _:
-                return Span(unescaped(token[0]))
+                return Span(unescape_entities(token[0]))
 
-    def _angled(self, target: str, label: str | None) -> Span:
+    def _parse_angle_brackets(self, target: str, label: str | None) -> Span:
         """Return a link, mention or date in angle brackets."""
-        target, label = unescaped(target), label and unescaped(label).replace("\n", " ")
+        target, label = (
+            unescape_entities(target),
+            label and unescape_entities(label).replace("\n", " "),
+        )
         if target in _BROADCASTS:
-            self.everyone = True
+            self.mentions_everyone = True
             return Span(_BROADCASTS[target], "raw")
         if date := re.match(r"!date\^([0-9]{1,11})[0-9.]*\^([^^]*)", target):
-            return _date(date[1], date[2])
+            return _date_span(date[1], date[2])
         if mention := re.fullmatch(r"(?:!subteam)?([@#^])(.+)", target):
-            return self.mention(mention[1], mention[2], label)
+            return self.resolve_mention(mention[1], mention[2], label)
         if re.match(r"[A-Za-z][A-Za-z0-9+.-]*://|mailto:|tel:", target):
-            return self._labeled(label or "", target)
+            return self._labeled_link(label or "", target)
         return Span(label or f"<{target}>")
 
-    def _labeled(self, label: str, url: str) -> Span:
+    def _labeled_link(self, label: str, url: str) -> Span:
         """Return a link. A style that covers its whole label is kept."""
-        spans = [span for span in self._spans(label.replace("<", "&lt;"), _TOKEN) if span.text]
+        spans = [
+            span for span in self._parse_spans(label.replace("<", "&lt;"), _TOKEN) if span.text
+        ]
         if not spans or label in url:
-            return _link(label, url)
+            return _link_span(label, url)
         marks = spans[0].marks.intersection(*(span.marks for span in spans))
         kind = spans[0].kind if len(spans) == 1 else "text"
-        return replace(_link(self._words(spans), url), kind=kind, marks=marks)
+        return replace(_link_span(self._join_text(spans), url), kind=kind, marks=marks)
 
     # Rich text
 
     def _list_items(self, part: SlackPart, depth: int) -> Iterator[str]:
         for number, item in enumerate(part.elements or (), max(part.offset or 0, 0) + 1):
-            if not self._spend():
+            if not self._spend_budget():
                 return
             bullet = f"{number}." if part.style == "ordered" else "-"
             # A line break would end the list.
-            runs = (replace(s, text=s.text.replace("\n", " ")) for s in self._runs(item.elements))
+            runs = (
+                replace(s, text=s.text.replace("\n", " "))
+                for s in self._convert_runs(item.elements)
+            )
             if text := write_line(runs).strip():
                 yield f"{'  ' * depth}{bullet} {text}"
 
-    def _paragraph(self, elements: Sequence[SlackElement] | None) -> str:
+    def _convert_paragraph(self, elements: Sequence[SlackElement] | None) -> str:
         lines: list[list[Span]] = [[]]
-        for span in self._runs(elements):
+        for span in self._convert_runs(elements):
             first, *others = span.text.split("\n")
             lines[-1].append(replace(span, text=first))
             lines += ([replace(span, text=text)] for text in others)
         return "\n".join(map(write_line, lines)).removesuffix("\n")
 
-    def _runs(self, elements: Sequence[SlackElement] | None) -> Iterator[Span]:
+    def _convert_runs(self, elements: Sequence[SlackElement] | None) -> Iterator[Span]:
         for element in elements or ():
-            if not self._spend():
+            if not self._spend_budget():
                 return
-            span, style = self._run(element), element.style
-            span = replace(span, text=self._take(span.text), url=self._take(span.url) or None)
+            span, style = self._convert_run(element), element.style
+            span = replace(
+                span, text=self._take_text(span.text), url=self._take_text(span.url) or None
+            )
             if isinstance(style, SlackStyle):
                 marks = {BOLD: style.bold, ITALIC: style.italic}
                 marks |= {STRIKE: style.strike, UNDERLINE: style.underline}
@@ -322,49 +334,53 @@ class SlackConverter:
                 span = replace(span, kind=kind, marks=frozenset(filter(marks.get, marks)))
             yield span
 
-    def _run(self, run: SlackElement) -> Span:
+    def _convert_run(self, run: SlackElement) -> Span:
         text = (run.text.text if isinstance(run.text, SlackText) else run.text) or ""
         match run.type:
             case "text" | "raw_text":
                 return Span(text)
             case "emoji":
                 tone = f"::skin-tone-{run.skin_tone}" if run.skin_tone else ""
-                emoji = _from_code_points(run.unicode or "") or self.emoji(f"{run.name}{tone}")
+                emoji = _from_code_points(run.unicode or "") or self.resolve_emoji(
+                    f"{run.name}{tone}"
+                )
                 return Span(emoji or f":{run.name}:")
             case "user" if run.user_id:
-                return self.mention("@", run.user_id, None)
+                return self.resolve_mention("@", run.user_id, None)
             case "channel" if run.channel_id:
-                return self.mention("#", run.channel_id, None)
+                return self.resolve_mention("#", run.channel_id, None)
             case "usergroup" if run.usergroup_id:
-                return self.mention("^", run.usergroup_id, None)
+                return self.resolve_mention("^", run.usergroup_id, None)
             case "broadcast":
-                return self._angled(f"!{run.range}", None)
+                return self._parse_angle_brackets(f"!{run.range}", None)
             case "date":
-                return self._angled(f"!date^{run.timestamp}^{run.format or ''}", run.fallback)
+                return self._parse_angle_brackets(
+                    f"!date^{run.timestamp}^{run.format or ''}", run.fallback
+                )
             case "color":
                 return Span(str(run.value or ""))
             case _ if run.url:
-                return _link(text.replace("\n", " "), run.url)
+                return _link_span(text.replace("\n", " "), run.url)
             case _:
                 self.skipped += not (text or run.fallback)
                 return Span(text or run.fallback or "")
 
 
-def _link(label: str, url: str) -> Span:
+def _link_span(label: str, url: str) -> Span:
     """Return a link. A target that the client would not open stays visible as text."""
     scheme, _, rest = url.partition(":")
     scheme = scheme.lower()
     if scheme == "mailto":
         return Span(label or rest, url=f"{scheme}:{rest}")
-    if address(f"{scheme}:{rest}".replace(" ", "%20")):
+    if valid_url(f"{scheme}:{rest}".replace(" ", "%20")):
         return Span(label, url=f"{scheme}:{rest}")
     return Span(f"{label} ({url})" if rest.startswith("//") and label not in url else label or url)
 
 
-def _date(seconds: str, template: str) -> Span:
+def _date_span(seconds: str, template: str) -> Span:
     """Return a date template such as `Due {date} at {time}` with Markdown's timestamps."""
     styles = {"time": "t", "time_secs": "T", "ago": "R", "date_num": "d", "date_slash": "d"}
-    parts = re.split(r"\{(\w+)\}", template[:MAX_READ])
+    parts = re.split(r"\{(\w+)\}", template[:MAX_INPUT_LENGTH])
     if len(parts) == 1:
         return Span(f"<t:{seconds}:f>", "raw")
     spans = (
@@ -377,4 +393,4 @@ def _date(seconds: str, template: str) -> Span:
 def _from_code_points(codes: str) -> str | None:
     if not re.fullmatch(r"[0-9a-fA-F]{2,5}(?:-[0-9a-fA-F]{2,5}){0,15}", codes):
         return None
-    return spelled("".join(chr(int(code, 16)) for code in codes.split("-")))
+    return normalize_emoji("".join(chr(int(code, 16)) for code in codes.split("-")))

@@ -1,1 +1,1 @@
-"""Connections between the nodes of a cluster: encrypted datagrams, and links with TLS."""
+"""Traffic between cluster nodes: encrypted datagrams and mutual TLS connections."""

@@ -8,8 +8,8 @@ from collections.abc import Callable
 import msgspec
 from msgspec import Struct
 
-from hearth.core.ports.ways import Device, Notice
-from hearth.core.search import Wanted
+from hearth.core.messages.search.index import SearchCriteria
+from hearth.core.notifications.push.ports import Device, Notification
 
 
 class _Job(Struct, gc=False, forbid_unknown_fields=True):
@@ -22,9 +22,12 @@ class _Job(Struct, gc=False, forbid_unknown_fields=True):
 
 
 class Find(_Job, tag="search"):
-    """Search an index of this `format` that has the journal up to `row`. The answer is `Hits`."""
+    """Search an index of this `format` that has the journal up to `row`.
 
-    wanted: Wanted
+    The answer is `SearchHits`.
+    """
+
+    wanted: SearchCriteria
     format: int
     row: int
     confirmed: tuple[int, int]
@@ -36,7 +39,7 @@ class ClearSearch(_Job, tag="clear_search"):
 
 
 class ReadPage(_Job, tag="preview"):
-    """Read a page. The answer is a `Preview`, or None."""
+    """Read a page. The answer is a `LinkPreview`, or None."""
 
     url: str
     rules: bytes
@@ -47,7 +50,7 @@ class Push(_Job, tag="push"):
     """Send a notification. The answer is `Sent`."""
 
     device: Device
-    notice: Notice
+    notice: Notification
     rules: bytes
     """A hash of the owner's settings for notifications."""
     asked_at: float

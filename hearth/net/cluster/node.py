@@ -1,6 +1,6 @@
 """This process as a node of a cluster: sends and receives the datagrams of gossip and leases.
 
-`hearth/server/member.py` uses it, and `docs/decisions/0049-nodes.md` explains it.
+`hearth/server/cluster/agent.py` uses it, and `docs/decisions/0049-nodes.md` explains it.
 """
 
 import asyncio
@@ -16,22 +16,27 @@ import msgspec
 
 from hearth.core.cluster.gossip import Gossip
 from hearth.core.cluster.leases import Lease, Question, Vote, Voter, Voters, Wish
-from hearth.core.cluster.nodes import Address, Node, Packet, Report
-from hearth.net.cluster.key import Key, Opener, Sealer, Skewed
+from hearth.core.cluster.nodes import GossipPacket, Node, NodeAddress, NodeReport
+from hearth.net.cluster.encryption import (
+    ClockSkewError,
+    ClusterKey,
+    DatagramDecryptor,
+    DatagramEncryptor,
+)
 
 logger = logging.getLogger(__name__)
 
-Content = Packet | Question | Vote
+ClusterDatagram = GossipPacket | Question | Vote
 """The content of a datagram."""
 
 _encode = msgspec.msgpack.encode
-_decoder = msgspec.msgpack.Decoder(Content)
+_decoder = msgspec.msgpack.Decoder(ClusterDatagram)
 
-SAY_AGAIN_S = 60.0
+WARNING_INTERVAL_S = 60.0
 """Time between two warnings about other clocks."""
 
 
-class CannotJoin(Exception):
+class JoinError(Exception):
     """Another node keeps this one out of the cluster. The text says which one, and what to do."""
 
 
@@ -41,90 +46,90 @@ def now() -> float:
     return time.clock_gettime(clock)
 
 
-def new_id() -> int:
+def new_node_id() -> int:
     """Return the ID of a node that starts now: later ones are greater."""
     return int(time.time() * 1000) << 20 | secrets.randbits(20)
 
 
-def why_not(me: Node, obstacle: Node) -> str:
+def describe_conflict(me: Node, other: Node) -> str:
     """Return why a node cannot be a member because of another one, and what to do."""
-    there = f"{obstacle.address.host}:{obstacle.address.port}"
-    if not me.understands(obstacle):
+    address = f"{other.address.host}:{other.address.port}"
+    if not me.is_compatible(other):
         return (
-            f"The node {obstacle.name} at {there} has a version of Hearth that cannot work with"
+            f"The node {other.name} at {address} has a version of Hearth that cannot work with"
             " this one. Upgrade all nodes to a version between the two first."
         )
-    if me.address == obstacle.address:
-        text = f"The node {obstacle.name} uses the address {there} already."
+    if me.address == other.address:
+        text = f"The node {other.name} uses the address {address} already."
         return f"{text} Set another address in section [cluster]."
-    text = f"The node at {there} has the name {obstacle.name} already."
+    text = f"The node at {address} has the name {other.name} already."
     return f"{text} Set another name in section [cluster]."
 
 
 class LocalNode(asyncio.DatagramProtocol):
     """This process in its cluster. Nodes with another `key` do not exist for it.
 
-    `heard` is called with each new report about another node. `ousted` is called if this node must
-    end, with the reason.
+    `on_report` is called with each new report about another node. `on_evicted` is called if this
+    node must end, with the reason.
     """
 
     def __init__(
         self,
         name: str,
-        key: Key,
+        key: ClusterKey,
         *,
-        heard: Callable[[Report], None] = lambda report: None,
-        ousted: Callable[[str], None] = lambda reason: None,
+        on_report: Callable[[NodeReport], None] = lambda report: None,
+        on_evicted: Callable[[str], None] = lambda reason: None,
     ) -> None:
         self._name = name
-        self._sealer = Sealer(key, secrets.token_bytes(16))
-        self._opener = Opener(key)
-        self._heard, self._ousted = heard, ousted
-        self.agreed: Callable[[Question], None] = lambda question: None
-        """Called once a majority has agreed to a question that `ask` sent."""
+        self._encryptor = DatagramEncryptor(key, secrets.token_bytes(16))
+        self._decryptor = DatagramDecryptor(key)
+        self._on_report, self._on_evicted = on_report, on_evicted
+        self.on_quorum: Callable[[Question], None] = lambda question: None
+        """Called once a majority has agreed to a question that `request_vote` sent."""
         self._voter: Voter | None = None
         self.lease: Lease | None = None
         self.gossip: Gossip | None = None
         self._transport: asyncio.DatagramTransport | None = None
         self._timer: asyncio.TimerHandle | None = None
         self._joined: asyncio.Future[None] | None = None
-        self._warned = 0.0
+        self._warned_at = 0.0
 
     @property
-    def address(self) -> Address:
+    def address(self) -> NodeAddress:
         """Return the address of this node, which has joined."""
         assert self.gossip is not None
         return self.gossip.me.address
 
-    async def join(self, address: Address, seeds: Sequence[Address]) -> None:
+    async def join(self, address: NodeAddress, seeds: Sequence[NodeAddress]) -> None:
         """Become a member, with datagrams at `address`. Some of the `seeds` should run already.
 
-        Raises `CannotJoin` and OSError. Cancelling ends the attempt.
+        Raises `JoinError` and OSError. Cancelling ends the attempt.
         """
         loop = asyncio.get_running_loop()
         kind = socket.AF_INET6 if ":" in address.host else socket.AF_INET
         await loop.create_datagram_endpoint(lambda: self, (address.host, address.port), family=kind)
         self._joined = loop.create_future()
-        me = Node(new_id(), self._name, address)
-        self.gossip = Gossip(me, seeds, now(), random.SystemRandom(), self._heard)
+        me = Node(new_node_id(), self._name, address)
+        self.gossip = Gossip(me, seeds, now(), random.SystemRandom(), self._on_report)
         self._voter = Voter(address, now())
-        self._wake()
+        self._tick()
         try:
             await self._joined
         except BaseException:
             self.close()
             raise
 
-    def hold(self, voters: Voters) -> Lease:
+    def start_lease(self, voters: Voters) -> Lease:
         """Begin to ask for a lease, and return it."""
         self.lease = Lease(voters, now(), lambda: secrets.randbits(62))
-        self._wake()
+        self._tick()
         return self.lease
 
-    def ask(self, wish: Wish, holder: int = 0) -> None:
-        """Ask the voters. `agreed` gets the question if a majority agrees."""
+    def request_vote(self, motion: Wish, holder: int = 0) -> None:
+        """Ask the voters. `on_quorum` gets the question if a majority agrees."""
         assert self.lease is not None
-        self._send(self.lease.ask(now(), wish, holder))
+        self._send(self.lease.ask(now(), motion, holder))
 
     def leave(self) -> None:
         """End in order: tell other nodes, and close the socket."""
@@ -140,7 +145,7 @@ class LocalNode(asyncio.DatagramProtocol):
             self._transport.close()
         self._transport = None
 
-    def _wake(self) -> None:
+    def _tick(self) -> None:
         """Do what is due, and return in time for the next step."""
         if self._transport is None or self.gossip is None:
             return
@@ -151,33 +156,33 @@ class LocalNode(asyncio.DatagramProtocol):
         if self.lease is not None:
             self._send(self.lease.tick(now()))
             due = min(due, self.lease.wake_at)
-        self._look()
+        self._check_membership()
         loop = asyncio.get_running_loop()
-        self._timer = loop.call_later(max(0.0, due - now()), self._wake)
+        self._timer = loop.call_later(max(0.0, due - now()), self._tick)
 
-    def _look(self) -> None:
+    def _check_membership(self) -> None:
         """Notice that this node became a member, or cannot be one."""
         gossip, joined = self.gossip, self._joined
         assert gossip is not None
         assert joined is not None
-        if gossip.obstacle is not None and self._transport is not None:
-            reason = why_not(gossip.me, gossip.obstacle)
+        if gossip.conflicting_node is not None and self._transport is not None:
+            reason = describe_conflict(gossip.me, gossip.conflicting_node)
             if not joined.done():
-                joined.set_exception(CannotJoin(reason))
+                joined.set_exception(JoinError(reason))
             elif not joined.cancelled() and joined.exception() is None:
                 self.close()
-                self._ousted(reason)
+                self._on_evicted(reason)
         elif gossip.joined and not joined.done():
             joined.set_result(None)
 
     # Datagrams
 
-    def _send(self, contents: Iterable[tuple[Address, Content]]) -> None:
+    def _send(self, contents: Iterable[tuple[NodeAddress, ClusterDatagram]]) -> None:
         for target, content in contents:
             if self.gossip is not None and target == self.gossip.me.address:
                 asyncio.get_running_loop().call_soon(self._receive, target, content)
             elif self._transport is not None:
-                data = self._sealer.seal(time.time(), _encode(content))
+                data = self._encryptor.seal(time.time(), _encode(content))
                 self._transport.sendto(data, tuple(target))
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
@@ -190,26 +195,26 @@ class LocalNode(asyncio.DatagramProtocol):
     def datagram_received(self, data: bytes, addr: tuple[str, int]) -> None:
         """Handle a datagram of a node with the same key, and nothing else."""
         try:
-            plain = self._opener.open(time.time(), data)
-            if plain is not None:
-                self._receive(Address(*addr[:2]), _decoder.decode(plain))
-        except Skewed as skewed:
-            if now() - self._warned > SAY_AGAIN_S:
-                self._warned = now()
+            plaintext = self._decryptor.open(time.time(), data)
+            if plaintext is not None:
+                self._receive(NodeAddress(*addr[:2]), _decoder.decode(plaintext))
+        except ClockSkewError as skewed:
+            if now() - self._warned_at > WARNING_INTERVAL_S:
+                self._warned_at = now()
                 logger.warning("clocks differ node=%s ahead_s=%.0f", addr[0], skewed.ahead_s)
         except msgspec.DecodeError as error:
             logger.debug("datagram not understood node=%s reason=%s", addr[0], error)
 
-    def _receive(self, source: Address, content: Content) -> None:
+    def _receive(self, source: NodeAddress, content: ClusterDatagram) -> None:
         if self.gossip is None or self._transport is None:
             return
-        if isinstance(content, Packet):
+        if isinstance(content, GossipPacket):
             self._send(self.gossip.receive(now(), source, content))
-            self._look()
+            self._check_membership()
         elif isinstance(content, Question):
             if self.gossip.joined and self._voter is not None:
                 self._send([(source, self._voter.answer(now(), content))])
         elif self.lease is not None:
             question = self.lease.receive(now(), source, content)
             if question is not None:
-                self.agreed(question)
+                self.on_quorum(question)

@@ -5,53 +5,65 @@ from typing import TypeVar
 
 import msgspec
 
-from hearth.core.ports.message_log import Attached
-from hearth.net.cluster.heads import Heads
-from hearth.net.workers.reads import Count, Extras, Fetch, Marked, Page, Read
-from hearth.net.workers.wire import Kind
+from hearth.core.messages.log import MessageMarks
+from hearth.net.cluster.channel_heads import ChannelHeadCache
+from hearth.net.workers.connection import FrameKind
+from hearth.net.workers.log_reads import (
+    CountRead,
+    ExtrasRead,
+    FetchRead,
+    LogRead,
+    MarksRead,
+    PageRead,
+)
 
 T = TypeVar("T")
 
 _encode = msgspec.msgpack.encode
 
 
-class RemoteLog(Heads):
-    """The methods of `MessageLog` for operations that run anywhere. They raise `OwnerChanged`."""
+class RemoteLog(ChannelHeadCache):
+    """The methods of `MessageLog` for operations that run anywhere.
 
-    def __init__(self, ask: Callable[[Kind, bytes], Awaitable[bytes]]) -> None:
+    They raise `LeaderChangedError`.
+    """
+
+    def __init__(self, request: Callable[[FrameKind, bytes], Awaitable[bytes]]) -> None:
         super().__init__()
-        self._ask = ask
+        self._request = request
 
     async def load_heads(self, channel_ids: Collection[int]) -> None:
         """Learn the heads of channels that no snapshot has. They arrive before the answer."""
-        await self._ask(Kind.HEADS, _encode(list(channel_ids)))
+        await self._request(FrameKind.HEADS, _encode(list(channel_ids)))
 
     async def page(
         self, channel_id: int, limit: int, *, before: int | None = None, after: int | None = None
     ) -> list[bytes]:
         """Return records of a channel, newest first."""
-        return await self._read(Page(channel_id, limit, before, after), list[bytes])
+        return await self._read(PageRead(channel_id, limit, before, after), list[bytes])
 
     async def fetch(self, places: Sequence[tuple[int, int]]) -> list[bytes]:
         """Return the records of single messages."""
-        return await self._read(Fetch(places), list[bytes]) if places else []
+        return await self._read(FetchRead(places), list[bytes]) if places else []
 
     async def attached(
         self, channel_id: int, ids: Sequence[int], user_id: int, *, cold: bool = False
-    ) -> dict[int, Attached]:
+    ) -> dict[int, MessageMarks]:
         """Return the marks and pins of messages."""
-        read = Extras(channel_id, ids, user_id, cold)
-        return await self._read(read, dict[int, Attached]) if ids else {}
+        read = ExtrasRead(channel_id, ids, user_id, cold)
+        return await self._read(read, dict[int, MessageMarks]) if ids else {}
 
     async def marked(
         self, channel_id: int, id: int, name: bytes, after: int, limit: int
     ) -> list[int]:
         """Return users who set a mark."""
-        return await self._read(Marked(channel_id, id, name, after, limit), list[int])
+        return await self._read(MarksRead(channel_id, id, name, after, limit), list[int])
 
     async def count_after(self, channel_id: int, after: int, most: int) -> int:
         """Return the number of messages above an ID."""
-        return await self._read(Count(channel_id, after, most), int)
+        return await self._read(CountRead(channel_id, after, most), int)
 
-    async def _read(self, read: Read, result: type[T]) -> T:
-        return msgspec.msgpack.decode(await self._ask(Kind.READ, _encode(read)), type=result)
+    async def _read(self, read: LogRead, result: type[T]) -> T:
+        return msgspec.msgpack.decode(
+            await self._request(FrameKind.READ, _encode(read)), type=result
+        )

@@ -4,65 +4,72 @@ import asyncio
 from collections.abc import Awaitable, Callable
 from typing import TypeVar, cast
 
-from hearth.core.cluster.nodes import Address
-from hearth.edge.tasks import Tasks
-from hearth.net.cluster.key import Key
-from hearth.net.cluster.links import Listener, open_link
-from hearth.net.workers.wire import Kind, Wire
+from hearth.core.cluster.nodes import NodeAddress
+from hearth.net.cluster.connections import NodeListener, connect_node
+from hearth.net.cluster.encryption import ClusterKey
+from hearth.net.workers.connection import FrameKind, RpcConnection
+from hearth.util.tasks import BackgroundTasks
 
 P = TypeVar("P", bound=asyncio.Protocol)
 
-HEAD_BYTES = 256
+MAX_PREAMBLE_BYTES = 256
 """Maximum length of the first line, which has the name of the service and of the node."""
 
 
-class Services:
+class NodeServices:
     """Accepts links to the node `name`, and hands each one to the service that it names."""
 
-    def __init__(self, name: str, key: Key) -> None:
+    def __init__(self, name: str, key: ClusterKey) -> None:
         self._name, self._key = name, key
-        self._tasks = Tasks()
-        self._makers: dict[str, Callable[[str], asyncio.Protocol]] = {}
-        self._early: dict[str, set[_Arriving]] = {}
+        self._tasks = BackgroundTasks()
+        self._factories: dict[str, Callable[[str], asyncio.Protocol]] = {}
+        self._waiting: dict[str, set[_InboundConnection]] = {}
         """The links that wait for each expected service."""
-        self._server: Listener | None = None
+        self._server: NodeListener | None = None
 
-    def offer(self, service: str, make: Callable[[str], asyncio.Protocol]) -> None:
-        """Accept links for `service`. `make` gets the name of the other node."""
-        self._makers[service] = make
-        for link in self._early.pop(service, ()):
-            link.data_received(b"")
+    def register(self, service: str, factory: Callable[[str], asyncio.Protocol]) -> None:
+        """Accept links for `service`. `factory` gets the name of the other node."""
+        self._factories[service] = factory
+        for connection in self._waiting.pop(service, ()):
+            connection.data_received(b"")
 
     def expect(self, service: str) -> None:
         """Let links wait until `service` is offered. Repeated handshakes would delay its start."""
-        self._early[service] = set()
+        self._waiting[service] = set()
 
-    def answer(self, service: str, answer: Callable[[bytes], Awaitable[bytes]]) -> None:
-        """Offer a service that answers the single questions of `ask`."""
+    def register_handler(self, service: str, handler: Callable[[bytes], Awaitable[bytes]]) -> None:
+        """Offer a service that answers the single questions of `request`."""
 
-        async def reply(wire: Wire, number: int, data: bytes) -> None:
+        async def respond(connection: RpcConnection, number: int, data: bytes) -> None:
             try:
-                wire.say(Kind.ANSWER, await answer(data), number)
+                connection.send(FrameKind.ANSWER, await handler(data), number)
             finally:
-                await wire.end()
+                await connection.close()
 
-        def heard(wire: Wire, kind: Kind, number: int, data: bytes) -> None:
-            self._tasks.start(reply(wire, number, data), name=service)
+        def on_frame(connection: RpcConnection, kind: FrameKind, number: int, data: bytes) -> None:
+            self._tasks.start(respond(connection, number, data), name=service)
 
-        self.offer(service, lambda node: Wire(heard, lambda wire: None))
+        self.register(service, lambda node: RpcConnection(on_frame, lambda connection: None))
 
-    async def ask(self, address: Address, service: str, data: bytes = b"") -> bytes:
-        """Return the answer of a node. Raises OSError, and `Gone` if the question was sent."""
-        wire = Wire(lambda wire, kind, number, data: None, lambda wire: None)
-        await reach(address, self._key, service, self._name, lambda: wire)
+    async def request(self, address: NodeAddress, service: str, data: bytes = b"") -> bytes:
+        """Return the answer of a node.
+
+        Raises OSError, and `PeerClosedError` if the question was sent.
+        """
+        connection = RpcConnection(
+            lambda connection, kind, number, data: None, lambda connection: None
+        )
+        await connect_service(address, self._key, service, self._name, lambda: connection)
         try:
-            return await wire.ask(Kind.CALL, data)
+            return await connection.request(FrameKind.CALL, data)
         finally:
-            wire.cut()
+            connection.abort()
 
-    async def open(self, address: Address) -> None:
+    async def open(self, address: NodeAddress) -> None:
         """Accept links of nodes with the same key. Raises OSError if the address is in use."""
-        self._server = Listener(address, self._key, lambda: _Arriving(self._makers, self._early))
+        self._server = NodeListener(
+            address, self._key, lambda: _InboundConnection(self._factories, self._waiting)
+        )
 
     def close(self) -> None:
         """Accept no more links. Open ones stay."""
@@ -70,63 +77,65 @@ class Services:
             self._server.close()
 
 
-class _Arriving(asyncio.Protocol):
+class _InboundConnection(asyncio.Protocol):
     """A link until its service is known."""
 
     def __init__(
         self,
-        makers: dict[str, Callable[[str], asyncio.Protocol]],
-        early: "dict[str, set[_Arriving]]",
+        factories: dict[str, Callable[[str], asyncio.Protocol]],
+        waiting: "dict[str, set[_InboundConnection]]",
     ) -> None:
-        self._makers, self._early = makers, early
+        self._factories, self._waiting = factories, waiting
         self._data = b""
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self._transport = cast(asyncio.Transport, transport)
 
     def connection_lost(self, exc: Exception | None) -> None:
-        for waiting in self._early.values():
+        for waiting in self._waiting.values():
             waiting.discard(self)
 
     def data_received(self, data: bytes) -> None:
         self._data += data
-        head, end, rest = self._data.partition(b"\n")
-        if not end and len(head) < HEAD_BYTES:
+        preamble, end, rest = self._data.partition(b"\n")
+        if not end and len(preamble) < MAX_PREAMBLE_BYTES:
             return
-        service, _, node = head.decode(errors="replace").partition(" ")
-        if end and service in self._early:
-            self._early[service].add(self)
+        service, _, node = preamble.decode(errors="replace").partition(" ")
+        if end and service in self._waiting:
+            self._waiting[service].add(self)
             return
-        make = self._makers.get(service)
-        if not end or make is None:
+        factory = self._factories.get(service)
+        if not end or factory is None:
             self._transport.abort()
             return
-        protocol = make(node)
+        protocol = factory(node)
         self._transport.set_protocol(protocol)
         protocol.connection_made(self._transport)
         if rest:
             protocol.data_received(rest)
 
 
-class _Asking(asyncio.Protocol):
+class _OutboundConnection(asyncio.Protocol):
     """The other end of a new link: it names the service first."""
 
-    def __init__(self, head: bytes, protocol: asyncio.Protocol) -> None:
-        self._head = head
+    def __init__(self, preamble: bytes, protocol: asyncio.Protocol) -> None:
+        self._preamble = preamble
         self.protocol = protocol
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        link = cast(asyncio.Transport, transport)
-        link.write(self._head)
-        link.set_protocol(self.protocol)
-        self.protocol.connection_made(link)
+        connection = cast(asyncio.Transport, transport)
+        connection.write(self._preamble)
+        connection.set_protocol(self.protocol)
+        self.protocol.connection_made(connection)
 
 
-async def reach(address: Address, key: Key, service: str, node: str, make: Callable[[], P]) -> P:
+async def connect_service(
+    address: NodeAddress, key: ClusterKey, service: str, node: str, factory: Callable[[], P]
+) -> P:
     """Open a link from `node` to a service at `address`; return its protocol. Raises OSError.
 
     A node without this service closes the link at once.
     """
-    head = f"{service} {node}\n".encode()
-    link = await open_link(address, key, lambda: _Asking(head, make()))
-    return cast(P, link.protocol)
+    preamble = f"{service} {node}\n".encode()
+    connection = await connect_node(address, key, lambda: _OutboundConnection(preamble, factory()))
+    return cast(P, connection.protocol)

@@ -1,1 +1,1 @@
-"""The Gateway: framing, encoding, sessions and the way to each of them."""
+"""The WebSocket gateway: connections, sessions and event fan-out."""

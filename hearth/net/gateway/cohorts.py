@@ -7,21 +7,29 @@ of their own, have cohorts of their own. There is no input or output here.
 from collections.abc import Hashable, Iterable, Iterator
 
 from hearth.core.events.base import Event
-from hearth.core.models.guilds import Snapshot
-from hearth.core.visibility import Views, changes, cohort_key
-from hearth.net.gateway.history import HistoryFilter
+from hearth.core.guilds.models import Snapshot
+from hearth.core.visibility import VisibilityIndex, cohort_key, diff_visibility
+from hearth.net.gateway.history_filter import HistoryFilter
 from hearth.net.gateway.session import Cohort, Session
 
 
 class GuildSessions:
     """The sessions of one guild in this process, by cohort."""
 
-    __slots__ = ("_by_channel", "_by_messages", "cohorts", "guild_id", "history", "known", "views")
+    __slots__ = (
+        "_by_channel",
+        "_by_messages",
+        "cohorts",
+        "guild_id",
+        "history",
+        "last_snapshot",
+        "visibility",
+    )
 
-    def __init__(self, guild_id: int, views: Views, known: Snapshot) -> None:
+    def __init__(self, guild_id: int, visibility: VisibilityIndex, snapshot: Snapshot) -> None:
         self.guild_id = guild_id
-        self.views = views
-        self.known = known
+        self.visibility = visibility
+        self.last_snapshot = snapshot
         """The guild with its channels and roles as the sessions know them."""
         self.cohorts: dict[Hashable, Cohort] = {}
         self.history = HistoryFilter()
@@ -31,19 +39,19 @@ class GuildSessions:
     def join(self, session: Session, snapshot: Snapshot) -> Cohort:
         """Move a member's session into the cohort of the member's present roles."""
         member = snapshot.members[session.user_id]
-        key = cohort_key(self.views, snapshot.the_guild, member)
+        key = cohort_key(self.visibility, snapshot.required_guild, member)
         cohort = self.cohorts.get(key)
         if cohort is None:
-            cohort = Cohort(self.guild_id, key, member.roles, session.user_id, self.views)
+            cohort = Cohort(self.guild_id, key, member.roles, session.user_id, self.visibility)
             self.cohorts[key] = cohort
-            self._forget()
+            self._clear_caches()
         if cohort not in session.cohorts:
             self._leave_cohort(session)
-            fellow = next(iter(cohort.sessions), session)
+            peer = next(iter(cohort.sessions), session)
             cohort.add(session)
             # Most sessions are in the same cohorts as another one, and share its tuple.
             cohorts = (*session.cohorts, cohort)
-            session.cohorts = fellow.cohorts if fellow.cohorts == cohorts else cohorts
+            session.cohorts = peer.cohorts if peer.cohorts == cohorts else cohorts
         return cohort
 
     def leave(self, session: Session) -> None:
@@ -59,79 +67,88 @@ class GuildSessions:
         cohort.remove(session)
         if not cohort.sessions and self.cohorts.get(cohort.key) is cohort:
             del self.cohorts[cohort.key]
-            self._forget()
+            self._clear_caches()
 
     def regroup(
-        self, after: Views, snapshot: Snapshot, movers: Iterable[Session], *, anybody: bool
+        self,
+        after: VisibilityIndex,
+        snapshot: Snapshot,
+        changed_sessions: Iterable[Session],
+        *,
+        affects_all: bool,
     ) -> list[tuple[list[Session], list[int], list[int]]]:
         """Regroup after a change; return (sessions, channel IDs gained, channel IDs lost).
 
-        `movers` are sessions whose member changed. `anybody` is whether roles, overwrites or
-        channels changed, so that every session may see other channels.
+        `changed_sessions` are sessions whose member changed. `affects_all` is whether roles,
+        overwrites or channels changed, so that every session may see other channels.
         """
-        before = self.views
+        before = self.visibility
         # Sessions by (sight before, sight after). Movers leave their old cohort.
-        ways: dict[tuple[int, int], list[Session]] = {}
-        alike = before.alone == after.alone and before.owner_id == after.owner_id
-        if anybody and not alike:
-            movers = self.sessions()
+        transitions: dict[tuple[int, int], list[Session]] = {}
+        same_keys = (
+            before.special_users == after.special_users and before.owner_id == after.owner_id
+        )
+        if affects_all and not same_keys:
+            changed_sessions = self.sessions()
         moved = [
-            (session, stood.sight)
-            for session in movers
-            if (stood := session.cohort(self.guild_id)) is not None
+            (session, old_cohort.visible)
+            for session in changed_sessions
+            if (old_cohort := session.cohort(self.guild_id)) is not None
         ]
-        if anybody:
-            self.views = after
-            self._forget()
+        if affects_all:
+            self.visibility = after
+            self._clear_caches()
             moving = {session for session, _ in moved}
-            for cohort in self.cohorts.values() if alike else ():
-                seen = cohort.sight
-                cohort.look(after)
-                if seen != cohort.sight or before.channel_ids != after.channel_ids:
+            for cohort in self.cohorts.values() if same_keys else ():
+                was_visible = cohort.visible
+                cohort.update_visibility(after)
+                if was_visible != cohort.visible or before.channel_ids != after.channel_ids:
                     staying = [session for session in cohort.sessions if session not in moving]
-                    ways.setdefault((seen, cohort.sight), []).extend(staying)
-            if not alike:
+                    transitions.setdefault((was_visible, cohort.visible), []).extend(staying)
+            if not same_keys:
                 self.cohorts = {}
-        for session, seen in moved:
-            ways.setdefault((seen, self.join(session, snapshot).sight), []).append(session)
-        turned: list[tuple[list[Session], list[int], list[int]]] = []
-        for (seen, sees), sessions in ways.items():
-            gained, lost = changes(before, seen, after, sees)
+        for session, was_visible in moved:
+            transitions.setdefault((was_visible, self.join(session, snapshot).visible), []).append(
+                session
+            )
+        diffs: list[tuple[list[Session], list[int], list[int]]] = []
+        for (was_visible, now_visible), sessions in transitions.items():
+            gained, lost = diff_visibility(before, was_visible, after, now_visible)
             for session in sessions if lost else ():
                 self.history.forget(session)
             if gained or lost:
-                turned.append((sessions, gained, lost))
-        return turned
+                diffs.append((sessions, gained, lost))
+        return diffs
 
-    def seeing(self, channel_id: int) -> list[Cohort]:
+    def viewers(self, channel_id: int) -> list[Cohort]:
         """Return the cohorts that see a channel. The answer is kept until something changes."""
         cohorts = self._by_channel.get(channel_id)
         if cohorts is None:
-            if not (bit := self.views.bit(channel_id)):
+            if not (bit := self.visibility.bit(channel_id)):
                 return []  # Perhaps a thread, which `threads.py` knows.
-            cohorts = [cohort for cohort in self.cohorts.values() if cohort.sight & bit]
+            cohorts = [cohort for cohort in self.cohorts.values() if cohort.visible & bit]
             self._by_channel[channel_id] = cohorts
         return cohorts
 
-    def reading(self, channel_id: int) -> list[Cohort]:
-        """Return the cohorts with access to the messages of a channel, kept like `seeing`."""
+    def readers(self, channel_id: int) -> list[Cohort]:
+        """Return the cohorts with access to the messages of a channel, kept like `viewers`."""
         cohorts = self._by_messages.get(channel_id)
         if cohorts is None:
-            if not (bit := self.views.bit(channel_id)):
+            if not (bit := self.visibility.bit(channel_id)):
                 return []  # Perhaps a thread, which `threads.py` knows.
-            cohorts = [cohort for cohort in self.cohorts.values() if cohort.messages & bit]
+            cohorts = [cohort for cohort in self.cohorts.values() if cohort.readable & bit]
             self._by_messages[channel_id] = cohorts
         return cohorts
 
-    def hearing(self, event: Event) -> list[Cohort]:
+    def recipients(self, event: Event) -> list[Cohort]:
         """Return the cohorts that an event is for."""
         if event.to == "messages":
-            return self.reading(event.channel_id)
+            return self.readers(event.channel_id)
         if event.to == "channel" or (event.to == "place" and event.channel_id):
-            return self.seeing(event.channel_id)
+            return self.viewers(event.channel_id)
         return list(self.cohorts.values())
 
-    def _forget(self) -> None:
+    def _clear_caches(self) -> None:
         """Forget which cohorts see and read which channels."""
         self._by_channel.clear()
         self._by_messages.clear()

@@ -6,83 +6,91 @@ from typing import Any
 import msgspec
 from msgspec import Struct
 
-from hearth.actions.bots.refusals import note_refused
-from hearth.actions.people.gateway import (
+from hearth.actions.bots.request_log import log_api_error
+from hearth.actions.users.gateway import (
     ChannelInfo,
     LastMessages,
-    MembersAsked,
+    MemberRequestResult,
     RequestGuildMembers,
     SoundboardSounds,
 )
 from hearth.actions.voice.calls import CallConnect
-from hearth.core.errors import Refused
-from hearth.core.models.presence import PresencePut, read_presence
-from hearth.core.models.subscriptions import Subscription
-from hearth.core.models.voice import UpdateVoiceState
+from hearth.core.errors import ApiError
 from hearth.core.operations import OPERATIONS, Operation, Principal
+from hearth.core.users.presence import PresencePut, parse_presence
+from hearth.core.users.subscriptions import GuildSubscription
+from hearth.core.voice.models import UpdateVoiceState
 from hearth.net.gateway import ready
-from hearth.net.gateway.codec import Payload
-from hearth.net.gateway.conversation import (
+from hearth.net.gateway.hub import Hub
+from hearth.net.gateway.protocol import (
     CALL_CONNECT,
     CHANNEL_STATUSES,
     PRESENCE_UPDATE,
     SUBSCRIBE_GUILD,
     SUBSCRIBE_GUILDS,
-    Command,
+    GatewayCommand,
 )
-from hearth.net.gateway.hub import Hub
-from hearth.net.gateway.refusals import note_member_request
+from hearth.net.gateway.request_log import record_ignored_member_request
 from hearth.net.gateway.session import Session
-from hearth.world.gate import call
+from hearth.net.gateway.websocket.codec import Payload
+from hearth.runtime.dispatch import dispatch
 
 _encode = msgspec.json.Encoder().encode
 
-_OF_OP: dict[int, Operation] = {}
+_BY_OPCODE: dict[int, Operation] = {}
 
 
-def commands() -> dict[int, Operation]:
+def commands_by_opcode() -> dict[int, Operation]:
     """Return the operations that are commands, by opcode."""
-    if not _OF_OP:
-        _OF_OP.update({each.op: each for each in OPERATIONS.values() if each.op is not None})
-    return _OF_OP
+    if not _BY_OPCODE:
+        _BY_OPCODE.update(
+            {
+                operation.op: operation
+                for operation in OPERATIONS.values()
+                if operation.op is not None
+            }
+        )
+    return _BY_OPCODE
 
 
-def guilds_of(body: Struct) -> list[int]:
+def requested_guild_ids(body: Struct) -> list[int]:
     """Return the guilds that a command is about."""
-    asked: int | list[int] | None = getattr(body, "guild_ids", None)
-    if asked is None:
-        asked = getattr(body, "guild_id", None)
-    if asked is None:
+    requested: int | list[int] | None = getattr(body, "guild_ids", None)
+    if requested is None:
+        requested = getattr(body, "guild_id", None)
+    if requested is None:
         return []
-    return [asked] if isinstance(asked, int) else list(dict.fromkeys(asked))
+    return [requested] if isinstance(requested, int) else list(dict.fromkeys(requested))
 
 
-def read_body(form: Any, command: Command) -> Any:
+def read_body(form: Any, command: GatewayCommand) -> Any:
     """Return a command's data as a `form`; None if it is a presence that cannot be read.
 
     Null means the default for each optional field. Raises `msgspec.DecodeError`.
     """
     if command.op == PRESENCE_UPDATE:
         with suppress(msgspec.DecodeError, UnicodeDecodeError, RecursionError):
-            return read_presence(msgspec.json.decode(command.d))
+            return parse_presence(msgspec.json.decode(command.d))
         return None
     try:
         return msgspec.json.decode(command.d, type=form, strict=False)
     except msgspec.ValidationError:
-        said = msgspec.json.decode(command.d, type=dict[str, Any])
-        given = {name: value for name, value in said.items() if value is not None}
-        return msgspec.convert(given, form, strict=False, str_keys=True)
+        fields = msgspec.json.decode(command.d, type=dict[str, Any])
+        non_null = {name: value for name, value in fields.items() if value is not None}
+        return msgspec.convert(non_null, form, strict=False, str_keys=True)
 
 
-async def obey(hub: Hub, session: Session, command: Command, endpoint: str) -> bool:
+async def handle_command(
+    hub: Hub, session: Session, command: GatewayCommand, endpoint: str
+) -> bool:
     """Run a client's command and send the answer; return False if the command is invalid.
 
     `endpoint` is the address of the voice gateway for this client.
     """
-    operation = commands().get(command.op)
+    operation = commands_by_opcode().get(command.op)
     if operation is None:
         return True
-    if command.op in (SUBSCRIBE_GUILD, SUBSCRIBE_GUILDS) and not session.wants_all:
+    if command.op in (SUBSCRIBE_GUILD, SUBSCRIBE_GUILDS) and not session.is_user:
         return True  # Bots cannot follow lists. They get events by intent.
     try:
         body = read_body(operation.body, command)
@@ -90,63 +98,65 @@ async def obey(hub: Hub, session: Session, command: Command, endpoint: str) -> b
         return False
     if body is None:
         return True
-    who = Principal(
-        kind="user" if session.wants_all else "bot", user_id=session.user_id, token=session.token
+    caller = Principal(
+        kind="user" if session.is_user else "bot", user_id=session.user_id, token=session.token
     )
     params: dict[str, int | str] = {"session_id": session.id, "client": session.client}
     if isinstance(body, PresencePut):
-        if not session.may_be_seen:
+        if not session.may_appear_online:
             params["unseen"] = 1
-        session.hiding, session.presence = session.may_be_seen, body
-        if await _ask(hub, session, operation, who, params, body):
+        session.hiding, session.presence = session.may_appear_online, body
+        if await _dispatch(hub, session, operation, caller, params, body):
             session.hiding = False
         return True
     if isinstance(body, CallConnect):
         params["channel_id"] = body.channel_id
-        await _ask(hub, session, operation, who, params, body)
+        await _dispatch(hub, session, operation, caller, params, body)
         return True
-    guild_ids = guilds_of(body)
+    guild_ids = requested_guild_ids(body)
     if isinstance(body, UpdateVoiceState):
         params["endpoint"] = endpoint
         if not guild_ids:
-            await _ask_for_call(hub, session, who, params, body)
+            await _handle_dm_call(hub, session, caller, params, body)
             return True
         if body.channel_id is None:
-            with hub.voices.leaving(session, guild_ids[0]):
-                await _ask(hub, session, operation, who, params | {"guild_id": guild_ids[0]}, body)
+            with hub.voice.leaving(session, guild_ids[0]):
+                await _dispatch(
+                    hub, session, operation, caller, params | {"guild_id": guild_ids[0]}, body
+                )
             return True
     if isinstance(body, RequestGuildMembers):
-        if not session.wants_all and len(guild_ids) != 1:
+        if not session.is_user and len(guild_ids) != 1:
             return False  # Bots ask for one guild at a time.
-        if not ready.may_ask(session, body):
-            note_member_request(hub.world, session.user_id)
+        if not ready.can_request_members(session, body):
+            record_ignored_member_request(hub.runtime, session.user_id)
             return True
     for guild_id in guild_ids:
         params["guild_id"] = guild_id
-        await _ask(hub, session, operation, who, params, body)
+        await _dispatch(hub, session, operation, caller, params, body)
     return True
 
 
-async def _ask_for_call(
+async def _handle_dm_call(
     hub: Hub,
     session: Session,
-    who: Principal,
+    caller: Principal,
     params: dict[str, int | str],
     body: UpdateVoiceState,
 ) -> None:
     """Handle opcode 4 without a guild: join the call of a channel, or leave the call."""
     if body.channel_id is None:
-        hub.voices.leave(session, calls=True)
+        hub.voice.leave(session, calls=True)
         return
     params["channel_id"] = body.channel_id
-    await _ask(hub, session, OPERATIONS["request_call_state"], who, params, body)
+    await _dispatch(hub, session, OPERATIONS["request_call_state"], caller, params, body)
 
 
-async def _ask(
+async def _dispatch(
     hub: Hub,
     session: Session,
     operation: Operation,
-    who: Principal,
+    caller: Principal,
     params: dict[str, int | str],
     body: Struct,
 ) -> bool:
@@ -156,32 +166,32 @@ async def _ask(
     """
     op = operation.op or 0
     try:
-        value = (await call(hub.world, operation, who, params, body)).value
-    except Refused as refused:
-        if who.kind == "bot":
-            note_refused(hub.world, who.user_id, "gateway", operation.name, refused)
-        told = ready.rate_limited(op, body, params.get("guild_id"), refused)
-        if told is not None:
-            hub.tell(session, told)
+        value = (await dispatch(hub.runtime, operation, caller, params, body)).value
+    except ApiError as exc:
+        if caller.kind == "bot":
+            log_api_error(hub.runtime, caller.user_id, "gateway", operation.name, exc)
+        payload = ready.build_rate_limited(op, body, params.get("guild_id"), exc)
+        if payload is not None:
+            hub.send(session, payload)
         return False
-    if isinstance(value, MembersAsked):
-        home = await hub.world.home(value.guild_id)
-        for chunk in ready.chunks(session, home, value):
-            hub.tell(session, chunk)
-    elif isinstance(value, Subscription):
+    if isinstance(value, MemberRequestResult):
+        aggregate = await hub.runtime.load_aggregate(value.guild_id)
+        for chunk in ready.build_member_chunks(session, aggregate, value):
+            hub.send(session, chunk)
+    elif isinstance(value, GuildSubscription):
         guild_id = int(params["guild_id"])
-        hub.subscriptions.follow(session, guild_id, value)
+        hub.subscriptions.subscribe(session, guild_id, value)
         if value.threads and session.cohort(guild_id) is not None:
-            hub.audience.threads.sync([session], hub.world.homes[guild_id], None)
+            hub.router.threads.sync([session], hub.runtime.aggregates[guild_id], None)
     elif op == CALL_CONNECT:
         if value is not None:
-            hub.tell(session, Payload.of("CALL_CREATE", _encode(value)))
+            hub.send(session, Payload.from_json("CALL_CREATE", _encode(value)))
     elif isinstance(value, SoundboardSounds):
-        hub.tell(session, Payload.of("SOUNDBOARD_SOUNDS", _encode(value)))
+        hub.send(session, Payload.from_json("SOUNDBOARD_SOUNDS", _encode(value)))
     elif isinstance(value, LastMessages):
-        hub.tell(session, Payload.of("LAST_MESSAGES", _encode(value)))
+        hub.send(session, Payload.from_json("LAST_MESSAGES", _encode(value)))
     elif isinstance(value, ChannelInfo) and op == CHANNEL_STATUSES:
-        hub.tell(session, Payload.of("CHANNEL_STATUSES", _encode(value)))
+        hub.send(session, Payload.from_json("CHANNEL_STATUSES", _encode(value)))
     elif isinstance(value, ChannelInfo):
-        hub.tell(session, Payload.of("CHANNEL_INFO", _encode(value)))
+        hub.send(session, Payload.from_json("CHANNEL_INFO", _encode(value)))
     return True

@@ -5,49 +5,57 @@ import logging
 from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
 
-from hearth.actions.bots.refusals import note_refused
-from hearth.actions.messages.private import listed
-from hearth.actions.people.users import entering_user
-from hearth.core.errors import Refused
-from hearth.core.events.base import ALL_INTENTS, ALWAYS, CONTENT, EVERYTHING
-from hearth.core.models.entering import Entering
+from hearth.actions.bots.request_log import log_api_error
+from hearth.actions.messages.dms import render_dms
+from hearth.actions.users.users import render_ready_user
+from hearth.core.errors import ApiError
+from hearth.core.events.base import ALL_INTENTS, CONTENT_INTENT, NO_INTENT_REQUIRED, USER_INTENTS
 from hearth.core.operations import OPERATIONS, Principal
-from hearth.net.gateway import conversation, mine, ready, refusals, trace
-from hearth.net.gateway.announcing import Announcer
+from hearth.core.users.ready import ReadyData
+from hearth.net.gateway import protocol, ready, ready_user, request_log, trace
 from hearth.net.gateway.audience import in_shard
-from hearth.net.gateway.codec import PLAIN, ZLIB, ZLIB_STREAM, Coding, Payload, ZstdStream, control
-from hearth.net.gateway.commands import obey
-from hearth.net.gateway.conversation import (
+from hearth.net.gateway.commands import handle_command
+from hearth.net.gateway.hub import Hub
+from hearth.net.gateway.login_queue import LoginQueue
+from hearth.net.gateway.presences import PresenceAnnouncer
+from hearth.net.gateway.protocol import (
     HEARTBEAT_ACK,
     HELLO,
     INVALID_SESSION,
     RECONNECT,
-    Beat,
-    Close,
-    Command,
-    Conversation,
+    CloseGateway,
+    GatewayAction,
+    GatewayCommand,
+    GatewayProtocol,
+    Heartbeat,
     Identify,
-    Output,
     Resume,
 )
-from hearth.net.gateway.framed import Framed
-from hearth.net.gateway.frames import Message, close_frame
-from hearth.net.gateway.hub import Hub
-from hearth.net.gateway.logins import Logins
-from hearth.net.gateway.mine import Mine
-from hearth.net.gateway.session import DETACHED_S, ONLINE, STALLED_S, Session
-from hearth.world.gate import call
-from hearth.world.world import World
+from hearth.net.gateway.ready_user import ReadyUserData
+from hearth.net.gateway.session import ONLINE, RESUME_TIMEOUT_S, STALL_TIMEOUT_S, Session
+from hearth.net.gateway.websocket.codec import (
+    PLAIN,
+    ZLIB,
+    ZLIB_STREAM,
+    Compression,
+    Payload,
+    ZstdStream,
+    encode_control,
+)
+from hearth.net.gateway.websocket.connection import WebSocketConnection
+from hearth.net.gateway.websocket.frames import WebSocketMessage, close_frame
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.runtime import Runtime
 
 logger = logging.getLogger(__name__)
 
 HIGH_WATER_BYTES = 16 * 1024
 """Data that may wait in a transport. Above this size, the session holds its events back."""
 
-ABSENT_S = 15.0
+OFFLINE_DELAY_S = 15.0
 """Time after which the user of a session without a connection is shown as offline."""
 
-SWEEP_S = 0.005
+SWEEP_SLICE_S = 0.005
 """Time that a sweep takes in one step of the event loop."""
 
 MAX_CONNECTIONS = 50
@@ -57,107 +65,107 @@ MAX_CONNECTIONS = 50
 class Gateway:
     """The gateway at `/gateway`: the hub, and the sockets of its sessions."""
 
-    def __init__(self, world: World, *, scale: float) -> None:
-        self.world = world
-        self.hub = Hub(world, revoke=self.revoke, invalidate=self.invalidate)
+    def __init__(self, runtime: Runtime, *, scale: float) -> None:
+        self.runtime = runtime
+        self.hub = Hub(runtime, revoke=self.revoke, invalidate=self.invalidate)
         self.sessions = self.hub.sessions
-        self.events = self.hub.events
-        self.uses = self.hub.uses
-        self.announce = Announcer(world).announce
+        self.event_count = self.hub.event_count
+        self.is_in_use = self.hub.is_in_use
+        self.announce = PresenceAnnouncer(runtime).announce
         self.max_messages = 0
         """Maximum messages of one connection per window."""
         self.max_connections = 0
         """Maximum connections of one person."""
         self.rescale(scale)
-        self.logins = Logins()
-        self.connections: dict[Connection, None] = {}
-        self.of_session: dict[str, Connection] = {}
-        self.left: Callable[[str], None] = lambda key: None
+        self.login_queue = LoginQueue()
+        self.connections: dict[GatewayConnection, None] = {}
+        self.by_session: dict[str, GatewayConnection] = {}
+        self.on_close: Callable[[str], None] = lambda key: None
         """Called for each connection that is gone, with the key that it was created with."""
-        self.person_left: Callable[[int], None] = world.activity.leave
+        self.on_user_left: Callable[[int], None] = runtime.activity.on_disconnect
         """Called with a user whose last connection here has closed."""
-        self.bot_entered: Callable[[Session], None] = lambda session: None
+        self.on_bot_session: Callable[[Session], None] = lambda session: None
         """Called with each new session of a bot."""
         self.closing = False
-        self.admits = True
+        self.is_accepting = True
         """Whether clients may connect here. Sessions can wait in an owner that admits none."""
         self.has_voice = True
         """Whether the server has a voice gateway."""
-        self.fetch: Callable[[str, bytes], Awaitable[None]] | None = None
+        self.fetch_session: Callable[[str, bytes], Awaitable[None]] | None = None
         """Brings a session here if another process has it, for the hash of its token."""
-        self._sweeping: list[Connection | Session] = []
-        self._share = 0
+        self._sweep_queue: list[GatewayConnection | Session] = []
+        self._sweep_size = 0
 
     # The end of sessions
 
     def rescale(self, scale: float) -> None:
         """Set the factor for the limits of new connections."""
-        self.max_messages = max(1, int(conversation.SENDS * scale))
+        self.max_messages = max(1, int(protocol.RATE_LIMIT * scale))
         self.max_connections = max(1, int(MAX_CONNECTIONS * scale))
 
     def revoke(self, session: Session) -> None:
         """Close a session whose token was revoked."""
-        connection = self.of_session.get(session.id)
+        connection = self.by_session.get(session.id)
         self.drop(session)
         if connection is not None:
-            connection.close(conversation.AUTHENTICATION_FAILED)
+            connection.close(protocol.AUTHENTICATION_FAILED)
 
     def invalidate(self, session: Session) -> None:
         """End a session, and let its client identify again on the same connection (opcode 9)."""
-        connection = self.of_session.get(session.id)
+        connection = self.by_session.get(session.id)
         self.drop(session)
         if connection is not None:
-            connection.let_go()
-            connection.say(INVALID_SESSION, b"false")
+            connection.reset_session()
+            connection.send_control(INVALID_SESSION, b"false")
 
     def drop(self, session: Session) -> None:
         """End a session for good. Its user goes offline with the last session."""
-        self.of_session.pop(session.id, None)
-        self.hub.voices.leave(session)
-        self.hub.voices.forget(session)
+        self.by_session.pop(session.id, None)
+        self.hub.voice.leave(session)
+        self.hub.voice.forget(session)
         self.hub.end(session)
         self.announce(session, gone=True)
 
     def release(self, session: Session) -> list[int]:
         """End a session that continues in another process. Return its user's places in voice."""
-        connection = self.of_session.pop(session.id, None)
+        connection = self.by_session.pop(session.id, None)
         if connection is not None:
             connection.session = None
-            connection.send_away()
-        places = self.hub.voices.forget(session)
+            connection.request_reconnect()
+        voice_aggregates = self.hub.voice.forget(session)
         self.hub.end(session)
-        return places
+        return voice_aggregates
 
-    def cut(self, connection: "Connection", *, ended: bool) -> None:
+    def detach(self, connection: "GatewayConnection", *, ended: bool) -> None:
         """Detach the session of a connection that closes; end it if its client asked for that."""
         session = connection.session
-        if session is None or self.of_session.get(session.id) is not connection:
+        if session is None or self.by_session.get(session.id) is not connection:
             return
-        del self.of_session[session.id]
-        if not self.connected(session.user_id):
-            self.person_left(session.user_id)
+        del self.by_session[session.id]
+        if not self.connection_count(session.user_id):
+            self.on_user_left(session.user_id)
         if ended:
             self.drop(session)
             return
-        excess = self.hub.detach(session, self.world.clock.now())
+        excess = self.hub.detach(session, self.runtime.clock.now())
         if not self.closing:
             for other in excess:
                 self.drop(other)
 
     # Facts about users
 
-    def connected(self, user_id: int) -> int:
+    def connection_count(self, user_id: int) -> int:
         """Return the number of a user's connections."""
-        sessions = self.hub.of_user.get(user_id, ())
-        return sum(session.id in self.of_session for session in sessions)
+        sessions = self.hub.by_user.get(user_id, ())
+        return sum(session.id in self.by_session for session in sessions)
 
-    def is_away(self, user_id: int) -> bool:
+    def is_afk(self, user_id: int) -> bool:
         """Return whether all clients of a user say that the user is away from the keyboard."""
-        return all(session.presence.afk for session in self.hub.of_user.get(user_id, ()))
+        return all(session.presence.afk for session in self.hub.by_user.get(user_id, ()))
 
     def voice_endpoint(self, session: Session) -> str:
         """Return the address of the voice gateway: the one that the client used, with `/voice`."""
-        connection = self.of_session.get(session.id)
+        connection = self.by_session.get(session.id)
         if connection is None or not self.has_voice:
             return ""
         return connection.url.partition("://")[2].removesuffix("/gateway") + "/voice"
@@ -166,52 +174,52 @@ class Gateway:
 
     def sweep(self) -> None:
         """Check a sixteenth of the connections and detached sessions. Call this every second."""
-        now = self.world.clock.now()
+        now = self.runtime.clock.now()
         for session in list(self.hub.detached):
-            if now - session.since > DETACHED_S:
+            if now - session.detached_at > RESUME_TIMEOUT_S:
                 self.drop(session)
-            elif session.present and now - session.since > ABSENT_S:
-                self.hub.voices.leave(session)
+            elif session.present and now - session.detached_at > OFFLINE_DELAY_S:
+                self.hub.voice.leave(session)
                 self.announce(session, gone=True)
                 session.present = False
                 # A dead connection closes at the latest this long after its last heartbeat.
-                heard = session.since - conversation.PATIENCE_S
-                self.world.activity.lose(session.user_id, heard)
-        if not self._sweeping:
-            self._sweeping = [*self.connections, *self.hub.detached]
-            self._share = len(self._sweeping) // 16 + 1
-        share = self._sweeping[-self._share :]
-        del self._sweeping[-self._share :]
-        self._check(share)
+                last_seen = session.detached_at - protocol.HEARTBEAT_TIMEOUT_S
+                self.runtime.activity.on_client_lost(session.user_id, last_seen)
+        if not self._sweep_queue:
+            self._sweep_queue = [*self.connections, *self.hub.detached]
+            self._sweep_size = len(self._sweep_queue) // 16 + 1
+        batch = self._sweep_queue[-self._sweep_size :]
+        del self._sweep_queue[-self._sweep_size :]
+        self._check(batch)
 
-    def _check(self, share: "list[Connection | Session]") -> None:
+    def _check(self, batch: "list[GatewayConnection | Session]") -> None:
         """Check each of them, in several steps of the event loop if that takes long."""
-        now = self.world.clock.now()
-        while share:
-            each = share.pop()
-            if isinstance(each, Connection):
+        now = self.runtime.clock.now()
+        while batch:
+            each = batch.pop()
+            if isinstance(each, GatewayConnection):
                 if each in self.connections:
                     each.check(now)
             elif each in self.hub.detached and not each.trim():
                 self.drop(each)
-            if self.world.clock.now() - now > SWEEP_S:
-                asyncio.get_running_loop().call_soon(self._check, share)
+            if self.runtime.clock.now() - now > SWEEP_SLICE_S:
+                asyncio.get_running_loop().call_soon(self._check, batch)
                 return
 
-    def send_away(self) -> None:
+    def request_reconnect(self) -> None:
         """Ask every client to connect again."""
         for connection in list(self.connections):
-            connection.send_away()
+            connection.request_reconnect()
 
-    def turn_all_away(self) -> None:
+    def stop_accepting(self) -> None:
         """Ask every client to connect again, also those that come later."""
-        self.admits = False
-        self.send_away()
+        self.is_accepting = False
+        self.request_reconnect()
 
     async def close(self) -> None:
         """Ask every client to reconnect, and close all connections. Sessions can be resumed."""
         self.closing = True
-        self.send_away()
+        self.request_reconnect()
         for _ in range(50):
             if not self.connections:
                 break
@@ -220,14 +228,24 @@ class Gateway:
             connection.abort()
 
 
-class Connection(Framed):
+class GatewayConnection(WebSocketConnection):
     """The socket of one client after its upgrade to WebSocket."""
 
-    __slots__ = ("_left", "_progress", "coding", "gateway", "key", "session", "talk", "url", "v9")
+    __slots__ = (
+        "_progress_at",
+        "_unsent_bytes",
+        "coding",
+        "gateway",
+        "limit_key",
+        "protocol",
+        "session",
+        "url",
+        "v9",
+    )
 
     NAME = "gateway"
-    UNREADABLE = conversation.DECODE_ERROR
-    FAULT = conversation.UNKNOWN_ERROR
+    DECODE_ERROR_CODE = protocol.DECODE_ERROR
+    INTERNAL_ERROR_CODE = protocol.UNKNOWN_ERROR
 
     def __init__(
         self,
@@ -235,60 +253,63 @@ class Connection(Framed):
         transport: asyncio.Transport,
         query: Mapping[str, str],
         url: str,
-        key: str = "",
-        answer: bytes = b"",
+        limit_key: str = "",
+        response: bytes = b"",
     ) -> None:
-        """Greet the client. `answer` is sent first: the response to the handshake, if it is due."""
-        super().__init__(transport, conversation.PERSON_LIMIT_BYTES)
+        """Greet the client.
+
+        `response` is sent first: the response to the handshake, if it is due.
+        """
+        super().__init__(transport, protocol.MAX_USER_MESSAGE_BYTES)
         self.gateway = gateway
-        self.key = key
-        self.coding = coding_of(query)
+        self.limit_key = limit_key
+        self.coding = parse_compression(query)
         self.url = url
         self.v9 = query.get("v") == "9"
-        now = gateway.world.clock.now()
-        self.talk = Conversation(now, sends=gateway.max_messages)
+        now = gateway.runtime.clock.now()
+        self.protocol = GatewayProtocol(now, rate_limit=gateway.max_messages)
         self.session: Session | None = None
-        self._progress = now
-        self._left = 0
+        self._progress_at = now
+        self._unsent_bytes = 0
         transport.set_write_buffer_limits(high=HIGH_WATER_BYTES)
         gateway.connections[self] = None
-        hello = b'{"heartbeat_interval":%d}' % int(conversation.HEARTBEAT_S * 1000)
-        trace.sent(HELLO, hello, None)
-        transport.write(answer + control(HELLO, hello, self.coding, first=True))
+        hello = b'{"heartbeat_interval":%d}' % int(protocol.HEARTBEAT_INTERVAL_S * 1000)
+        trace.log_sent(HELLO, hello, None)
+        transport.write(response + encode_control(HELLO, hello, self.coding, first=True))
         if query.get("v", "10") not in ("9", "10"):
-            self.close(conversation.INVALID_VERSION)
+            self.close(protocol.INVALID_VERSION)
         elif query.get("encoding", "json") != "json":
-            self.close(conversation.DECODE_ERROR)
-        elif gateway.closing or not gateway.admits:
-            self.send_away()
+            self.close(protocol.DECODE_ERROR)
+        elif gateway.closing or not gateway.is_accepting:
+            self.request_reconnect()
 
     # The transport's side
 
-    def said(self, message: Message) -> None:
+    def on_message(self, message: WebSocketMessage) -> None:
         """Handle one message."""
-        trace.received(message.data, self.session)
-        output = self.talk.receive(message.data, self.gateway.world.clock.now())
-        if isinstance(output, Close) and self.session is None:
-            self._refuse(refusals.token_in(message.data), output.code)
+        trace.log_received(message.data, self.session)
+        output = self.protocol.receive(message.data, self.gateway.runtime.clock.now())
+        if isinstance(output, CloseGateway) and self.session is None:
+            self._reject(request_log.extract_token(message.data), output.code)
         else:
-            self._act(output)
+            self._handle_output(output)
 
-    def goodbye(self, code: int) -> None:
+    def on_close_frame(self, code: int) -> None:
         """Handle a close frame. The codes 1000 and 1001 also end the session."""
-        trace.closed("<", code, self.session)
+        trace.log_close("<", code, self.session)
         self._end(close_frame(code), ended=code in (1000, 1001))
 
     def connection_lost(self, exc: Exception | None) -> None:
         """Forget the socket. Its session waits to be resumed."""
-        self._lost(ended=False)
+        self._detach(ended=False)
         self.gateway.connections.pop(self, None)
-        self.gateway.left(self.key)
+        self.gateway.on_close(self.limit_key)
 
     def pause_writing(self) -> None:
         """Hold events back while the transport is full."""
         self._paused = True
-        self._progress = self.gateway.world.clock.now()
-        self._left = self.transport.get_write_buffer_size()
+        self._progress_at = self.gateway.runtime.clock.now()
+        self._unsent_bytes = self.transport.get_write_buffer_size()
         if self.session is not None:
             self.session.write = None
 
@@ -296,289 +317,303 @@ class Connection(Framed):
         """Send the events that were held back."""
         self._paused = False
         if self.session is not None:
-            self.session.write = trace.writer(self.session, self.transport.write)
-            self.session.pump()
+            self.session.write = trace.wrap_writer(self.session, self.transport.write)
+            self.session.flush()
 
     # Messages to the client
 
-    def say(self, op: int, d: bytes) -> None:
+    def send_control(self, op: int, d: bytes) -> None:
         """Send a payload that is no event."""
         if not self.transport.is_closing():
-            trace.sent(op, d, self.session)
-            self.transport.write(control(op, d, self.coding))
+            trace.log_sent(op, d, self.session)
+            self.transport.write(encode_control(op, d, self.coding))
 
     def close(self, code: int) -> None:
         """Close with a code of the gateway. The session can be resumed."""
         if not self.transport.is_closing():
-            trace.closed(">", code, self.session)
-            if self.session is not None and not self.session.wants_all:
-                refusals.note_close(self.gateway.world, self.session.user_id, code)
-            self._end(close_frame(code, conversation.REASONS[code]), ended=False)
+            trace.log_close(">", code, self.session)
+            if self.session is not None and not self.session.is_user:
+                request_log.record_close(self.gateway.runtime, self.session.user_id, code)
+            self._end(close_frame(code, protocol.CLOSE_REASONS[code]), ended=False)
 
-    def _refuse(self, token: str | None, code: int) -> None:
+    def _reject(self, token: str | None, code: int) -> None:
         """Close a connection that has no session, and tell the request log of the token's bot."""
         if token is not None and not self.transport.is_closing():
-            world = self.gateway.world
-            world.tasks.start(refusals.note_log_in(world, token, code), name="request-log")
+            runtime = self.gateway.runtime
+            runtime.tasks.start(
+                request_log.record_failed_login(runtime, token, code), name="request-log"
+            )
         self.close(code)
 
-    def send_away(self) -> None:
+    def request_reconnect(self) -> None:
         """Ask the client to connect again. Its session can be resumed."""
-        self.say(RECONNECT, b"null")
-        self.close(conversation.UNKNOWN_ERROR)
+        self.send_control(RECONNECT, b"null")
+        self.close(protocol.UNKNOWN_ERROR)
 
     def abort(self) -> None:
         """Cut the socket without a close frame."""
         self.transport.abort()
 
-    def let_go(self) -> None:
+    def reset_session(self) -> None:
         """Continue without a session, as after HELLO."""
         self.session = None
-        self.talk.restart()
+        self.protocol.restart()
 
     def check(self, now: float) -> None:
         """Close the connection if its client is silent, and cut it if its client reads nothing."""
         closing = self.transport.is_closing()
         if closing or self._paused:
-            left = self.transport.get_write_buffer_size()
-            if left < self._left:
-                self._left, self._progress = left, now
-            elif now - self._progress > STALLED_S:
-                logger.info("stalled unsent_bytes=%d", left)
+            unsent_bytes = self.transport.get_write_buffer_size()
+            if unsent_bytes < self._unsent_bytes:
+                self._unsent_bytes, self._progress_at = unsent_bytes, now
+            elif now - self._progress_at > STALL_TIMEOUT_S:
+                logger.info("stalled unsent_bytes=%d", unsent_bytes)
                 self.abort()
                 return
         if closing:
             return
-        output = self.talk.tick(now)
+        output = self.protocol.tick(now)
         session = self.session
         if output is not None:
-            self._act(output)
+            self._handle_output(output)
         elif session is not None and not session.trim():
             logger.info("overrun session=%s unsent=%d", session.id, session.unsent)
             self.abort()
 
-    def _end(self, goodbye: bytes, *, ended: bool) -> None:
-        self.transport.write(goodbye)
-        self._lost(ended=ended)
-        self._progress = self.gateway.world.clock.now()
-        self._left = self.transport.get_write_buffer_size()
+    def _end(self, frame: bytes, *, ended: bool) -> None:
+        self.transport.write(frame)
+        self._detach(ended=ended)
+        self._progress_at = self.gateway.runtime.clock.now()
+        self._unsent_bytes = self.transport.get_write_buffer_size()
         self.transport.close()
 
-    def _lost(self, *, ended: bool) -> None:
-        self.gateway.cut(self, ended=ended)
+    def _detach(self, *, ended: bool) -> None:
+        self.gateway.detach(self, ended=ended)
         self.session = None
 
-    def _act(self, output: Output | None) -> None:
+    def _handle_output(self, output: GatewayAction | None) -> None:
         if output is None:
             return
-        if isinstance(output, Beat):
+        if isinstance(output, Heartbeat):
             session, seq = self.session, output.seq
             if session is None or seq is None or session.acknowledge(seq):
-                self.say(HEARTBEAT_ACK, b"null")
+                self.send_control(HEARTBEAT_ACK, b"null")
             else:
-                self.close(conversation.INVALID_SEQ)
-        elif isinstance(output, Close):
+                self.close(protocol.INVALID_SEQ)
+        elif isinstance(output, CloseGateway):
             self.close(output.code)
         else:
-            self.do(output, self.gateway.world.tasks)
+            self.enqueue(output, self.gateway.runtime.tasks)
 
     # Work that takes several steps of the event loop
 
-    async def obey(self, wish: Identify | Resume | Command) -> None:
+    async def process(self, request: Identify | Resume | GatewayCommand) -> None:
         """Run what the client asked for."""
-        if isinstance(wish, Identify):
-            await self._log_in(wish)
-        elif isinstance(wish, Resume):
-            await self._resume(wish)
-        elif self.session is not None and not await self._run(self.session, wish):
-            self.close(conversation.DECODE_ERROR)
+        if isinstance(request, Identify):
+            await self._log_in(request)
+        elif isinstance(request, Resume):
+            await self._resume(request)
+        elif self.session is not None and not await self._run_command(self.session, request):
+            self.close(protocol.DECODE_ERROR)
 
-    async def _run(self, session: Session, command: Command) -> bool:
+    async def _run_command(self, session: Session, command: GatewayCommand) -> bool:
         endpoint = self.gateway.voice_endpoint(session)
-        return await obey(self.gateway.hub, session, command, endpoint)
+        return await handle_command(self.gateway.hub, session, command, endpoint)
 
-    async def _log_in(self, wish: Identify) -> None:
-        tokens = self.gateway.world.tokens
-        await self.gateway.logins.gather()
-        who = await tokens.authenticate(wish.token)
-        if who is not None:
-            async with self.gateway.logins.place(who.user_id):
+    async def _log_in(self, request: Identify) -> None:
+        tokens = self.gateway.runtime.tokens
+        await self.gateway.login_queue.wait_for_batch()
+        caller = await tokens.authenticate(request.token)
+        if caller is not None:
+            async with self.gateway.login_queue.slot(caller.user_id):
                 # The token may have been revoked during the wait.
-                if not tokens.knows(who):
-                    who = await tokens.authenticate(wish.token)
-                if who is not None and not self.transport.is_closing():
-                    await self._identify(wish, who)
-        if who is None:
-            self._refuse(wish.token, conversation.AUTHENTICATION_FAILED)
+                if not tokens.is_cached(caller):
+                    caller = await tokens.authenticate(request.token)
+                if caller is not None and not self.transport.is_closing():
+                    await self._identify(request, caller)
+        if caller is None:
+            self._reject(request.token, protocol.AUTHENTICATION_FAILED)
 
-    async def _identify(self, wish: Identify, who: Principal) -> None:
+    async def _identify(self, request: Identify, caller: Principal) -> None:
         gateway, hub = self.gateway, self.gateway.hub
-        world = hub.world
+        runtime = hub.runtime
         if gateway.closing:
-            self.send_away()
+            self.request_reconnect()
             return
-        bot = who.kind == "bot"
-        intents = EVERYTHING
+        bot = caller.kind == "bot"
+        intents = USER_INTENTS
         application = None
         if bot:
-            if wish.intents is None:
-                self._refuse(wish.token, conversation.INVALID_INTENTS)
+            if request.intents is None:
+                self._reject(request.token, protocol.INVALID_INTENTS)
                 return
-            application = await world.directory.application_of(who.user_id)
-            if application is None or ready.disallowed(wish.intents, application.flags):
+            application = await runtime.metadata.bot_application(caller.user_id)
+            if application is None or ready.has_disallowed_intents(
+                request.intents, application.flags
+            ):
                 flags = application.flags if application else 0
-                refusals.note_intents(world, who.user_id, wish.intents, flags)
-                self.close(conversation.DISALLOWED_INTENTS)
+                request_log.record_disallowed_intents(
+                    runtime, caller.user_id, request.intents, flags
+                )
+                self.close(protocol.DISALLOWED_INTENTS)
                 return
-            intents = ALWAYS | (wish.intents & ALL_INTENTS)
-            if self.v9 and not ready.disallowed(CONTENT, application.flags):
-                intents |= CONTENT  # Version 9, which discordgo speaks, has no such intent.
+            intents = NO_INTENT_REQUIRED | (request.intents & ALL_INTENTS)
+            if self.v9 and not ready.has_disallowed_intents(CONTENT_INTENT, application.flags):
+                intents |= CONTENT_INTENT  # Version 9, which discordgo speaks, has no such intent.
             try:
-                shard = wish.shard[0] if wish.shard is not None else 0
-                await call(world, OPERATIONS["start_session"], who, {"shard": shard})
-            except Refused as refused:
-                logger.info("identify refused user=%d code=%d", who.user_id, refused.error.code)
-                note_refused(world, who.user_id, "gateway", "identify", refused)
+                shard = request.shard[0] if request.shard is not None else 0
+                await dispatch(runtime, OPERATIONS["start_session"], caller, {"shard": shard})
+            except ApiError as exc:
+                logger.info("identify refused user=%d code=%d", caller.user_id, exc.error.code)
+                log_api_error(runtime, caller.user_id, "gateway", "identify", exc)
                 if not self.transport.is_closing():
-                    self.talk.restart()
-                    self.say(INVALID_SESSION, b"false")
+                    self.protocol.restart()
+                    self.send_control(INVALID_SESSION, b"false")
                 return
-        elif gateway.connected(who.user_id) >= gateway.max_connections:
-            self.close(conversation.TOO_MANY_SESSIONS)
+        elif gateway.connection_count(caller.user_id) >= gateway.max_connections:
+            self.close(protocol.TOO_MANY_SESSIONS)
             return
         session = Session(
             hub.make_session_id(),
-            who.user_id,
-            who.token,
+            caller.user_id,
+            caller.token,
             intents=intents,
             bot=bot,
-            shard=wish.shard,
-            client=ready.client_of(wish.properties),
+            shard=request.shard,
+            client=ready.client_type(request.properties),
         )
-        session.large_threshold = wish.large_threshold
-        presence = wish.presence or ONLINE
-        if wish.compress and self.coding is PLAIN:
+        session.large_threshold = request.large_threshold
+        presence = request.presence or ONLINE
+        if request.compress and self.coding is PLAIN:
             # Libraries also send `compress` beside a transport compression, where it has no effect.
             self.coding = ZLIB
-        with hub.arrivals.watch(session) as arrival:
-            found = await _entering(world, who.user_id, bot=bot)
-            guild_ids = [each for each in found.guild_ids if in_shard(each, wish.shard)]
-            homes = await hub.open(session, guild_ids)
-            personal: Mine | None = None
-            while personal is None or arrival.moved:
-                if arrival.moved:
-                    arrival.moved = False
-                    found = await _entering(world, who.user_id, bot=bot)
-                await hub.copies.follow(who.user_id, found.private_ids)
-                personal = Mine() if bot else await mine.load(world, who.user_id, homes, found)
-            if arrival.revoked:
-                self.close(conversation.AUTHENTICATION_FAILED)
+        with hub.pending_sessions.watch(session) as pending:
+            login_data = await _load_login_data(runtime, caller.user_id, bot=bot)
+            guild_ids = [
+                guild_id for guild_id in login_data.guild_ids if in_shard(guild_id, request.shard)
+            ]
+            aggregates = await hub.load_guilds(session, guild_ids)
+            user_data: ReadyUserData | None = None
+            while user_data is None or pending.is_stale:
+                if pending.is_stale:
+                    pending.is_stale = False
+                    login_data = await _load_login_data(runtime, caller.user_id, bot=bot)
+                await hub.dms.follow(caller.user_id, login_data.private_ids)
+                user_data = (
+                    ReadyUserData()
+                    if bot
+                    else await ready_user.load_user_data(
+                        runtime, caller.user_id, aggregates, login_data
+                    )
+                )
+            if pending.revoked:
+                self.close(protocol.AUTHENTICATION_FAILED)
             elif gateway.closing:
                 # This process gives its sessions away, and must not begin new ones.
-                self.send_away()
+                self.request_reconnect()
             if self.transport.is_closing():
                 return
             # No await from here to the end, so that no commit is missed or told twice.
-            homes = hub.join(session, homes, arrival.joined)
-            own = entering_user(world, who.user_id, found)
-            private = [] if bot else listed(world, who.user_id, found.private)
+            aggregates = hub.join(session, aggregates, pending.joined_guilds)
+            own_user = render_ready_user(runtime, caller.user_id, login_data)
+            dms = [] if bot else render_dms(runtime, caller.user_id, login_data.private)
             if not bot:
-                mine.settle(world, personal, session, presence, arrival.presences)
-                hub.audience.online_in_ready.update(personal.online)
-        for event in ready.ready(
-            world, session, own, homes, wish, application, self.url, personal, private
+                ready_user.add_live_state(runtime, user_data, session, presence, pending.presences)
+                hub.router.online_in_ready.update(user_data.online)
+        for event in ready.build_ready(
+            runtime, session, own_user, aggregates, request, application, self.url, user_data, dms
         ):
             session.push(event)
         if bot and intents & ready.GUILDS:
-            for home in homes:
-                session.push(ready.guild_create(session, home))
+            for aggregate in aggregates:
+                session.push(ready.build_guild_create(session, aggregate))
         session.presence = presence
         announced = self._attach(session)
-        session.pump()
+        session.flush()
         # Nobody can resume without READY, which has the session's ID. So READY is not kept until
         # the first heartbeat, which would take much memory if many clients log in at once.
         session.acknowledge(1)
         if bot:
-            gateway.bot_entered(session)
+            gateway.on_bot_session(session)
         with suppress(Exception):  # It is logged.
             await announced
-        await mine.greet_operator(world, found)
+        await ready_user.send_operator_alerts(runtime, login_data)
 
     def _attach(self, session: Session) -> asyncio.Task[None]:
         """Write the session's events here; return the task that shows its presence to others."""
         gateway = self.gateway
-        bot = not session.wants_all
+        bot = not session.is_user
         self.reader.limit_bytes = (
-            conversation.BOT_LIMIT_BYTES if bot else conversation.PERSON_LIMIT_BYTES
+            protocol.MAX_BOT_MESSAGE_BYTES if bot else protocol.MAX_USER_MESSAGE_BYTES
         )
         self.session = session
         session.coding = self.coding
-        session.write = None if self._paused else trace.writer(session, self.transport.write)
-        gateway.of_session[session.id] = self
-        gateway.world.activity.enter(session.user_id)
+        session.write = None if self._paused else trace.wrap_writer(session, self.transport.write)
+        gateway.by_session[session.id] = self
+        gateway.runtime.activity.on_connect(session.user_id)
         gateway.hub.detached.pop(session, None)
         session.present = True
         return gateway.announce(session)
 
-    async def _resume(self, wish: Resume) -> None:
+    async def _resume(self, request: Resume) -> None:
         gateway, hub = self.gateway, self.gateway.hub
-        who = await gateway.world.tokens.authenticate(wish.token)
+        caller = await gateway.runtime.tokens.authenticate(request.token)
         if self.transport.is_closing():
             return
-        if who is None:
-            self._refuse(wish.token, conversation.AUTHENTICATION_FAILED)
+        if caller is None:
+            self._reject(request.token, protocol.AUTHENTICATION_FAILED)
             return
-        if wish.session_id is None or wish.seq is None:
-            self.talk.restart()
-            self.say(INVALID_SESSION, b"false")
+        if request.session_id is None or request.seq is None:
+            self.protocol.restart()
+            self.send_control(INVALID_SESSION, b"false")
             return
-        if gateway.fetch is not None:
+        if gateway.fetch_session is not None:
             try:
-                await gateway.fetch(wish.session_id, who.token)
-            except Refused:  # This process ends, or there is no owner to ask.
-                self.send_away()
+                await gateway.fetch_session(request.session_id, caller.token)
+            except ApiError:  # This process ends, or there is no owner to ask.
+                self.request_reconnect()
             if self.transport.is_closing():
                 return
-        session = hub.sessions.get(wish.session_id)
+        session = hub.sessions.get(request.session_id)
         if session is None and gateway.closing:
-            self.send_away()  # Another process may have the session.
+            self.request_reconnect()  # Another process may have the session.
             return
-        if session is None or session.token != who.token:
-            self.talk.restart()
-            self.say(INVALID_SESSION, b"false")
+        if session is None or session.token != caller.token:
+            self.protocol.restart()
+            self.send_control(INVALID_SESSION, b"false")
             return
-        if wish.seq > session.sent:
-            self.close(conversation.INVALID_SEQ)
+        if request.seq > session.sent:
+            self.close(protocol.INVALID_SEQ)
             return
-        old = gateway.of_session.get(session.id)
+        old = gateway.by_session.get(session.id)
         if old is not None:
             old.session = None
             old.abort()
-        if not session.resume(wish.seq):
+        if not session.resume(request.seq):
             gateway.drop(session)
-            self.talk.restart()
-            self.say(INVALID_SESSION, b"false")
+            self.protocol.restart()
+            self.send_control(INVALID_SESSION, b"false")
             return
         announced = self._attach(session)
-        session.push(Payload.of("RESUMED", b'{"_trace":["hearth"]}'))
-        hub.subscriptions.returned(session)
-        session.pump()
+        session.push(Payload.from_json("RESUMED", b'{"_trace":["hearth"]}'))
+        hub.subscriptions.on_resume(session)
+        session.flush()
         with suppress(Exception):  # It is logged.
             await announced
 
 
-async def _entering(world: World, user_id: int, *, bot: bool) -> Entering:
+async def _load_login_data(runtime: Runtime, user_id: int, *, bot: bool) -> ReadyData:
     """Return the stored data of a user who logs in, with read marks that were not saved yet."""
     if bot:
-        return await world.directory.entering(user_id, bot=True)
-    if world.read_marks.has_unwritten(user_id):
-        await world.read_marks.flush()
-    return await world.directory.entering(user_id)
+        return await runtime.metadata.ready_data(user_id, bot=True)
+    if runtime.read_states.has_unwritten(user_id):
+        await runtime.read_states.flush()
+    return await runtime.metadata.ready_data(user_id)
 
 
-def coding_of(query: Mapping[str, str]) -> Coding:
+def parse_compression(query: Mapping[str, str]) -> Compression:
     """Return the transport compression that a gateway URL asks for."""
-    asked = query.get("compress")
-    if asked == "zstd-stream":
+    compress = query.get("compress")
+    if compress == "zstd-stream":
         return ZstdStream()
-    return ZLIB_STREAM if asked == "zlib-stream" else PLAIN
+    return ZLIB_STREAM if compress == "zlib-stream" else PLAIN

@@ -3,41 +3,41 @@
 import secrets
 from collections.abc import Callable, Iterable
 
+from hearth.core.bots.commands.events import CommandIndexUpdate
 from hearth.core.commits import Commit
 from hearth.core.events.base import Event
-from hearth.core.events.commands import CommandIndexUpdate
-from hearth.core.events.guilds import (
+from hearth.core.guilds.events import (
     ChannelCreate,
     ChannelDelete,
     GuildBanAdd,
     GuildDelete,
     GuildMemberAdd,
     GuildMemberRemove,
-    Removal,
+    RemovalReason,
 )
-from hearth.core.events.threads import ThreadEvent
-from hearth.core.events.users import AuthSessionChange
-from hearth.core.events.voice import VoiceServerUpdate, VoiceStateUpdate
-from hearth.core.models.guilds import Snapshot
-from hearth.core.models.integrations import Integration
-from hearth.core.models.members import Member
-from hearth.core.models.private import Recipient
-from hearth.core.models.users import Token
+from hearth.core.guilds.members import Member
+from hearth.core.guilds.models import Snapshot
+from hearth.core.messages.dms.models import Recipient
+from hearth.core.oauth.integrations import Integration
 from hearth.core.operations import OPERATIONS, SYSTEM
-from hearth.core.visibility import Views, gained_order, lost_order
+from hearth.core.threads.events import ThreadEvent
+from hearth.core.users.events import AuthSessionChange
+from hearth.core.users.models import Token
+from hearth.core.visibility import VisibilityIndex, sort_gained, sort_lost
+from hearth.core.voice.events import VoiceServerUpdate, VoiceStateUpdate
 from hearth.net.gateway import ready, scheduled_events
-from hearth.net.gateway.arrivals import Arrivals
-from hearth.net.gateway.audience import Audience, gets_presences, in_shard
+from hearth.net.gateway.audience import EventRouter, has_presence_listeners, in_shard
 from hearth.net.gateway.cohorts import GuildSessions
-from hearth.net.gateway.copies import PrivateCopies
-from hearth.net.gateway.pump import Pump
+from hearth.net.gateway.dms import DmReplicas
+from hearth.net.gateway.member_lists.subscriptions import SubscriptionManager
+from hearth.net.gateway.pending_sessions import PendingSessionRegistry
+from hearth.net.gateway.pump import WritePump
 from hearth.net.gateway.session import Session
-from hearth.net.gateway.subscriptions import Subscriptions
-from hearth.net.gateway.threads import moderation_turns
-from hearth.net.gateway.voices import Voices, voices_in
-from hearth.world.gate import call
-from hearth.world.home import Home
-from hearth.world.world import World
+from hearth.net.gateway.threads import diff_private_thread_access
+from hearth.net.gateway.voice import VoiceSessionTracker, voice_state_events
+from hearth.runtime.aggregate import Aggregate
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.runtime import Runtime
 
 MAX_DETACHED = 2
 """Maximum sessions without a connection that one user keeps per client and shard."""
@@ -52,73 +52,79 @@ class Hub:
 
     def __init__(
         self,
-        world: World,
+        runtime: Runtime,
         *,
         revoke: Callable[[Session], None],
         invalidate: Callable[[Session], None],
     ) -> None:
-        self.world = world
+        self.runtime = runtime
         self.sessions: dict[str, Session] = {}
         self.guilds: dict[int, GuildSessions] = {}
-        self.of_user: dict[int, tuple[Session, ...]] = {}
+        self.by_user: dict[int, tuple[Session, ...]] = {}
         self.detached: dict[Session, bool] = {}
         """Sessions without a connection, which can be resumed, and whether their client left."""
-        self.arrivals = Arrivals()
-        self.pump = Pump(invalidate, lambda: world.storing > 0, lambda: world.log.hurry())
-        self.tell = self.pump.tell
-        self.voices = Voices(world, self.tell, self.sessions, self.of_user)
-        self.subscriptions = Subscriptions(world, self.tell, self.of_user, self.detached)
-        self.audience = Audience(world, self.pump, self.of_user, self.arrivals, self.subscriptions)
-        self.copies = PrivateCopies(world, self.pump, self.audience, self.of_user, self.arrivals)
-        self.doubts = self.copies.doubts
+        self.pending_sessions = PendingSessionRegistry()
+        self.pump = WritePump(
+            invalidate, lambda: runtime.pending_appends > 0, lambda: runtime.log.flush_soon()
+        )
+        self.send = self.pump.send
+        self.voice = VoiceSessionTracker(runtime, self.send, self.sessions, self.by_user)
+        self.subscriptions = SubscriptionManager(runtime, self.send, self.by_user, self.detached)
+        self.router = EventRouter(
+            runtime, self.pump, self.by_user, self.pending_sessions, self.subscriptions
+        )
+        self.dms = DmReplicas(runtime, self.pump, self.router, self.by_user, self.pending_sessions)
+        self.unverified = self.dms.unverified
         self._revoke = revoke
         self._invalidate = invalidate
         self._past_events = 0
         """Events of the sessions that have ended."""
-        world.receivers.append(self.receive)
-        world.logged_hooks.append(self.pump.wake)
+        runtime.receivers.append(self.receive)
+        runtime.after_batch_hooks.append(self.pump.wake)
 
     # The life of a session
 
-    async def open(self, session: Session, guild_ids: Iterable[int]) -> list[Home]:
+    async def load_guilds(self, session: Session, guild_ids: Iterable[int]) -> list[Aggregate]:
         """Load the guilds of a session that is about to join, in the given order."""
-        homes: list[Home] = []
+        aggregates: list[Aggregate] = []
         for guild_id in guild_ids:
-            home = await self.world.home(guild_id)
-            snapshot = home.snapshot
-            if snapshot is not None and snapshot.admits(session.user_id):
-                homes.append(home)
-        return homes
+            aggregate = await self.runtime.load_aggregate(guild_id)
+            snapshot = aggregate.snapshot
+            if snapshot is not None and snapshot.can_access(session.user_id):
+                aggregates.append(aggregate)
+        return aggregates
 
-    def join(self, session: Session, homes: Iterable[Home], joined: Iterable[int]) -> list[Home]:
+    def join(
+        self, session: Session, aggregates: Iterable[Aggregate], joined: Iterable[int]
+    ) -> list[Aggregate]:
         """Tell `session` from now on about its guilds and its user.
 
-        Returns those of `homes` that the session is in now. Guilds that moved to another process
-        since they were loaded, and guilds `joined` meanwhile, follow later by GUILD_CREATE.
+        Returns those of `aggregates` that the session is in now. Guilds that moved to another
+        process since they were loaded, and guilds `joined` meanwhile, follow later by GUILD_CREATE.
         """
         self.sessions[session.id] = session
-        self.of_user[session.user_id] = (*self.of_user.get(session.user_id, ()), session)
-        self.copies.keep(session.user_id)
-        entered: list[Home] = []
+        self.by_user[session.user_id] = (*self.by_user.get(session.user_id, ()), session)
+        self.dms.retain(session.user_id)
+        entered: list[Aggregate] = []
         later = dict.fromkeys(joined)
-        for home in homes:
-            if self.world.homes.get(home.key) is not home:
-                later[home.key] = None
-            elif home.snapshot is not None and home.snapshot.admits(session.user_id):
-                self._enter(session, home)
-                entered.append(home)
+        for aggregate in aggregates:
+            if self.runtime.aggregates.get(aggregate.id) is not aggregate:
+                later[aggregate.id] = None
+            elif aggregate.snapshot is not None and aggregate.snapshot.can_access(session.user_id):
+                self._join_guild(session, aggregate)
+                entered.append(aggregate)
         for guild_id in later:
-            self.welcome_later(session, guild_id)
+            self.add_to_guild_later(session, guild_id)
         return entered
 
-    def _enter(self, session: Session, home: Home) -> None:
-        assert home.snapshot is not None
-        assert home.views is not None
-        guild = self.guilds.get(home.key)
+    def _join_guild(self, session: Session, aggregate: Aggregate) -> None:
+        assert aggregate.snapshot is not None
+        assert aggregate.visibility is not None
+        guild = self.guilds.get(aggregate.id)
         if guild is None:
-            guild = GuildSessions(home.key, home.views, home.snapshot)
-            self.guilds[home.key] = guild
-        guild.join(session, home.snapshot)
+            guild = GuildSessions(aggregate.id, aggregate.visibility, aggregate.snapshot)
+            self.guilds[aggregate.id] = guild
+        guild.join(session, aggregate.snapshot)
 
     def end(self, session: Session) -> None:
         """Forget a session. Its client must identify again."""
@@ -128,16 +134,18 @@ class Hub:
         self._past_events += session.last
         self.detached.pop(session, None)
         for guild_id in session.guilds:
-            self._leave(session, guild_id)
-        left = tuple([other for other in self.of_user[session.user_id] if other is not session])
-        if left:
-            self.of_user[session.user_id] = left
+            self._leave_guild(session, guild_id)
+        remaining = tuple(
+            [other for other in self.by_user[session.user_id] if other is not session]
+        )
+        if remaining:
+            self.by_user[session.user_id] = remaining
         else:
-            del self.of_user[session.user_id]
-            self.copies.forget(session.user_id)
+            del self.by_user[session.user_id]
+            self.dms.release(session.user_id)
 
-    def _leave(self, session: Session, guild_id: int) -> None:
-        self.subscriptions.leave(session, guild_id)
+    def _leave_guild(self, session: Session, guild_id: int) -> None:
+        self.subscriptions.unsubscribe(session, guild_id)
         guild = self.guilds[guild_id]
         guild.leave(session)
         if not guild.cohorts:
@@ -146,29 +154,29 @@ class Hub:
     def detach(self, session: Session, now: float) -> list[Session]:
         """Keep a session that lost its connection; return the sessions that are now too many."""
         session.write = None
-        session.since = now
+        session.detached_at = now
         self.detached[session] = True
         same = [
             other
-            for other in self.of_user[session.user_id]
+            for other in self.by_user[session.user_id]
             if self.detached.get(other)
             and (other.client, other.shard) == (session.client, session.shard)
         ]
-        same.sort(key=lambda other: other.since)
+        same.sort(key=lambda other: other.detached_at)
         return same[:-MAX_DETACHED]
 
-    def expect(self, session: Session, now: float) -> None:
+    def await_resume(self, session: Session, now: float) -> None:
         """Keep a session whose connection this server has closed. Its client is about to return."""
-        session.since = now
+        session.detached_at = now
         self.detached[session] = False
 
-    def events(self) -> int:
+    def event_count(self) -> int:
         """Return the number of events that all sessions got, including ended sessions."""
         return self._past_events + sum(session.last for session in self.sessions.values())
 
-    def uses(self, key: int) -> bool:
-        """Return whether a home must stay in memory for the sessions here."""
-        return key in self.guilds or key in self.copies.users
+    def is_in_use(self, aggregate_id: int) -> bool:
+        """Return whether an aggregate must stay in memory for the sessions here."""
+        return aggregate_id in self.guilds or aggregate_id in self.dms.users
 
     def make_session_id(self) -> str:
         """Return a new session ID that nobody can guess."""
@@ -176,199 +184,215 @@ class Hub:
 
     # Commits
 
-    def receive(self, home: Home | None, before: Views | None, commit: Commit) -> None:
+    def receive(
+        self, aggregate: Aggregate | None, before: VisibilityIndex | None, commit: Commit
+    ) -> None:
         """Handle a commit in one step: first who sees which channels, then the events."""
-        guild = self.guilds.get(commit.home)
-        if home is None:
+        guild = self.guilds.get(commit.aggregate_id)
+        if aggregate is None:
             # This process missed a commit, so what its sessions know may be wrong.
-            lost = list(guild.sessions()) if guild is not None else self.copies.lost(commit)
+            lost = (
+                list(guild.sessions()) if guild is not None else self.dms.pop_stale_sessions(commit)
+            )
             for session in lost:
                 self._invalidate(session)
             if lost or guild is not None:
                 return
-            if self.copies.begin(commit):
-                self._note_recipients(commit, home)
-                self.voices.note(commit)
+            if self.dms.follow_new(commit):
+                self._track_recipients(commit, aggregate)
+                self.voice.apply_commit(commit)
                 return
         elif guild is None:
-            self.copies.tell_waiting(home, commit.n)
-        events = commit.tell
-        if commit.is_presence and guild is not None and not gets_presences(guild):
+            self.dms.flush_buffered(aggregate, commit.version)
+        events = commit.events
+        if commit.is_presence and guild is not None and not has_presence_listeners(guild):
             events = ()
         if (commit.save or commit.delete) and not commit.is_presence:
-            if home is not None and guild is not None:
-                if home.snapshot is not None:
-                    self._update_sight(home, home.snapshot, guild, commit)
-                    scheduled_events.tell_moves(self.audience, home, guild, commit)
+            if aggregate is not None and guild is not None:
+                if aggregate.snapshot is not None:
+                    self._update_visibility(aggregate, aggregate.snapshot, guild, commit)
+                    scheduled_events.send_moves(self.router, aggregate, guild, commit)
                 else:
-                    self._delete_guild(home, guild)
-            self._welcome_members(commit)
-            self._note_recipients(commit, home)
-            self.voices.note(commit)
-            self._note_tokens(commit)
-            guild = self.guilds.get(commit.home)
-            if home is not None and _moves_bots(home, commit):
+                    self._delete_guild(aggregate, guild)
+            self._add_new_members(commit)
+            self._track_recipients(commit, aggregate)
+            self.voice.apply_commit(commit)
+            self._apply_token_changes(commit)
+            guild = self.guilds.get(commit.aggregate_id)
+            if aggregate is not None and _changes_bots(aggregate, commit):
                 events = [*events, CommandIndexUpdate()]
         for event in events:
             if isinstance(event, VoiceServerUpdate):
-                self.voices.tell_session(event)
+                self.voice.send_to_session(event)
             elif event.to == "user":
-                self.audience.tell_user(event, home)
-            elif home is None or home.snapshot is None:
+                self.router.send_to_user(event, aggregate)
+            elif aggregate is None or aggregate.snapshot is None:
                 continue
-            elif home.snapshot.guild is None:
-                self.audience.tell_recipients(event, home, home.snapshot)
+            elif aggregate.snapshot.guild is None:
+                self.router.send_to_dm(event, aggregate, aggregate.snapshot)
             elif guild is not None and isinstance(event, VoiceStateUpdate):
-                self.voices.tell_guild(event, home, guild)
+                self.voice.send_to_guild(event, aggregate, guild)
             elif guild is not None and isinstance(event, ThreadEvent):
-                self.audience.threads.tell(event, home, guild)
+                self.router.threads.route(event, aggregate, guild)
             elif guild is not None:
-                self.audience.tell_guild(event, home, guild)
-        self.subscriptions.note(commit)
+                self.router.send_to_guild(event, aggregate, guild)
+        self.subscriptions.apply_commit(commit)
         self.pump.wake()
 
-    def _update_sight(
-        self, home: Home, snapshot: Snapshot, guild: GuildSessions, commit: Commit
+    def _update_visibility(
+        self, aggregate: Aggregate, snapshot: Snapshot, guild: GuildSessions, commit: Commit
     ) -> None:
         """Tell each session which channels it gains and loses by a commit."""
-        for noun in commit.delete:
-            if isinstance(noun, Member):
-                for session in self.of_user.get(noun.user_id, ()):
-                    if session.cohort(home.key) is not None:
-                        self._take_away(session, home, _removal(noun.user_id, commit))
-        for noun in commit.save:
-            if isinstance(noun, Integration) and snapshot.is_stranded(noun.bot_id):
-                self._suspend(noun.bot_id, home)
-            elif isinstance(noun, Member) and snapshot.is_stranded(noun.user_id):
-                self._suspend(noun.user_id, home)
-        assert home.views is not None
+        for entity in commit.delete:
+            if isinstance(entity, Member):
+                for session in self.by_user.get(entity.user_id, ()):
+                    if session.cohort(aggregate.id) is not None:
+                        self._remove_from_guild(
+                            session, aggregate, _removal_reason(entity.user_id, commit)
+                        )
+        for entity in commit.save:
+            if isinstance(entity, Integration) and snapshot.is_stranded(entity.bot_id):
+                self._suspend(entity.bot_id, aggregate)
+            elif isinstance(entity, Member) and snapshot.is_stranded(entity.user_id):
+                self._suspend(entity.user_id, aggregate)
+        assert aggregate.visibility is not None
         # A session that loses a channel sees the channel's old settings, never the new ones.
-        known, guild.known = guild.known, snapshot
-        movers = [
+        previous, guild.last_snapshot = guild.last_snapshot, snapshot
+        changed_sessions = [
             session
-            for noun in commit.save
-            if isinstance(noun, Member)
-            for session in self.of_user.get(noun.user_id, ())
+            for entity in commit.save
+            if isinstance(entity, Member)
+            for session in self.by_user.get(entity.user_id, ())
         ]
-        anybody = commit.moves_sight
-        if not movers and not anybody:
+        affects_all = commit.changes_visibility
+        if not changed_sessions and not affects_all:
             return
-        concerned = guild.sessions() if anybody else movers
-        turns = moderation_turns(known, snapshot, home.views, concerned)
-        for sessions, gained, lost in guild.regroup(home.views, snapshot, movers, anybody=anybody):
-            gone = lost_order([known.channels[channel_id] for channel_id in lost])
-            come = gained_order([snapshot.channels[channel_id] for channel_id in gained])
-            events: list[Event] = [ChannelDelete(channel) for channel in gone]
-            events += [ChannelCreate(channel) for channel in come]
+        affected = guild.sessions() if affects_all else changed_sessions
+        thread_changes = diff_private_thread_access(
+            previous, snapshot, aggregate.visibility, affected
+        )
+        for sessions, gained, lost in guild.regroup(
+            aggregate.visibility, snapshot, changed_sessions, affects_all=affects_all
+        ):
+            hidden = sort_lost([previous.channels[channel_id] for channel_id in lost])
+            revealed = sort_gained([snapshot.channels[channel_id] for channel_id in gained])
+            events: list[Event] = [ChannelDelete(channel) for channel in hidden]
+            events += [ChannelCreate(channel) for channel in revealed]
             if snapshot.voice_states:
-                self.audience.send_all(sessions, voices_in(snapshot, lost, gone=True), home)
-            self.audience.send_all(sessions, events, home)
+                self.router.send_all(
+                    sessions, voice_state_events(snapshot, lost, gone=True), aggregate
+                )
+            self.router.send_all(sessions, events, aggregate)
             if gained and snapshot.threads:
-                self.audience.threads.sync(sessions, home, gained)
-            planned = scheduled_events.events_in(snapshot, gained, lost)
-            self.audience.send_all(sessions, planned, home)
+                self.router.threads.sync(sessions, aggregate, gained)
+            scheduled = scheduled_events.visibility_events(snapshot, gained, lost)
+            self.router.send_all(sessions, scheduled, aggregate)
             if snapshot.voice_states:
-                self.audience.send_all(sessions, voices_in(snapshot, gained, gone=False), home)
-        for session, gained, lost in turns:
-            self.audience.threads.turn(session, home, gained, lost)
+                self.router.send_all(
+                    sessions, voice_state_events(snapshot, gained, gone=False), aggregate
+                )
+        for session, gained, lost in thread_changes:
+            self.router.threads.send_access_change(session, aggregate, gained, lost)
 
-    def _suspend(self, bot_id: int, home: Home) -> None:
+    def _suspend(self, bot_id: int, aggregate: Aggregate) -> None:
         """Take a guild from a stranded bot as in an outage, so that the bot keeps its data."""
-        for session in self.of_user.get(bot_id, ()):
-            if session.cohort(home.key) is not None:
-                self._leave(session, home.key)
-                self.audience.send_all((session,), (GuildDelete(home.key, away=True),), home)
+        for session in self.by_user.get(bot_id, ()):
+            if session.cohort(aggregate.id) is not None:
+                self._leave_guild(session, aggregate.id)
+                self.router.send_all((session,), (GuildDelete(aggregate.id, away=True),), aggregate)
 
-    def _delete_guild(self, home: Home, guild: GuildSessions) -> None:
+    def _delete_guild(self, aggregate: Aggregate, guild: GuildSessions) -> None:
         for session in list(guild.sessions()):
-            self._take_away(session, home, "deleted")
+            self._remove_from_guild(session, aggregate, "deleted")
 
-    def _take_away(self, session: Session, home: Home, removal: Removal | None) -> None:
+    def _remove_from_guild(
+        self, session: Session, aggregate: Aggregate, removal: RemovalReason | None
+    ) -> None:
         """Tell a session that it has lost a guild, and people also why."""
-        self._leave(session, home.key)
-        event = GuildDelete(home.key, removal if session.wants_all else None)
-        self.audience.send_all((session,), (event,), home)
+        self._leave_guild(session, aggregate.id)
+        event = GuildDelete(aggregate.id, removal if session.is_user else None)
+        self.router.send_all((session,), (event,), aggregate)
 
-    def _note_recipients(self, commit: Commit, home: Home | None) -> None:
+    def _track_recipients(self, commit: Commit, aggregate: Aggregate | None) -> None:
         """Note changes of private channels for the copies here, and for sessions about to join."""
-        moved = {n.user_id for n in (*commit.save, *commit.delete) if isinstance(n, Recipient)}
-        self.copies.note(commit, moved)
-        if self.arrivals:
-            snapshot = None if home is None else home.snapshot
+        user_ids = {n.user_id for n in (*commit.save, *commit.delete) if isinstance(n, Recipient)}
+        self.dms.track_recipients(commit, user_ids)
+        if self.pending_sessions:
+            snapshot = None if aggregate is None else aggregate.snapshot
             if snapshot is not None:
-                moved.update(snapshot.recipients)
-            for user_id in moved:
-                for arrival in self.arrivals.of(user_id):
-                    arrival.moved = True
+                user_ids.update(snapshot.recipients)
+            for user_id in user_ids:
+                for pending in self.pending_sessions.for_user(user_id):
+                    pending.is_stale = True
 
-    def _note_tokens(self, commit: Commit) -> None:
+    def _apply_token_changes(self, commit: Commit) -> None:
         """Close the sessions of revoked tokens. Sessions of replaced tokens get the new one."""
-        for event in commit.tell:
+        for event in commit.events:
             if isinstance(event, AuthSessionChange):
-                for session in self.of_user.get(event.user, ()):
+                for session in self.by_user.get(event.user, ()):
                     if session.token == event.before:
                         session.token = event.after
-        for noun in commit.delete:
-            if isinstance(noun, Token):
-                for arrival in self.arrivals.of(noun.user_id):
-                    if arrival.session.token == noun.hash:
-                        arrival.revoked = True
-                for session in self.of_user.get(noun.user_id, ()):
-                    if session.token == noun.hash:
+        for entity in commit.delete:
+            if isinstance(entity, Token):
+                for pending in self.pending_sessions.for_user(entity.user_id):
+                    if pending.session.token == entity.hash:
+                        pending.revoked = True
+                for session in self.by_user.get(entity.user_id, ()):
+                    if session.token == entity.hash:
                         self._revoke(session)
 
     # Users who join a guild
 
-    def _welcome_members(self, commit: Commit) -> None:
-        for noun in commit.save:
-            if isinstance(noun, Member):
-                for arrival in self.arrivals.of(noun.user_id):
-                    arrival.joined.add(commit.home)
-                    arrival.moved = True
-                for session in self.of_user.get(noun.user_id, ()):
-                    self.welcome_later(session, commit.home)
-            elif isinstance(noun, Integration):  # A stranded bot can have a sponsor again.
-                for session in self.of_user.get(noun.bot_id, ()):
-                    self.welcome_later(session, commit.home)
+    def _add_new_members(self, commit: Commit) -> None:
+        for entity in commit.save:
+            if isinstance(entity, Member):
+                for pending in self.pending_sessions.for_user(entity.user_id):
+                    pending.joined_guilds.add(commit.aggregate_id)
+                    pending.is_stale = True
+                for session in self.by_user.get(entity.user_id, ()):
+                    self.add_to_guild_later(session, commit.aggregate_id)
+            elif isinstance(entity, Integration):  # A stranded bot can have a sponsor again.
+                for session in self.by_user.get(entity.bot_id, ()):
+                    self.add_to_guild_later(session, commit.aggregate_id)
 
-    def welcome_later(self, session: Session, guild_id: int) -> None:
+    def add_to_guild_later(self, session: Session, guild_id: int) -> None:
         """Add a session to a guild of its user, unless it is there already."""
         if session.cohort(guild_id) is None and in_shard(guild_id, session.shard):
-            self.world.tasks.start(self.welcome(session, guild_id), name="welcome")
+            self.runtime.tasks.start(self.add_to_guild(session, guild_id), name="welcome")
 
-    async def welcome(self, session: Session, guild_id: int) -> None:
+    async def add_to_guild(self, session: Session, guild_id: int) -> None:
         """Add a session to a guild that its user joined, and send GUILD_CREATE."""
-        home = await self.world.home(guild_id)
-        snapshot = home.snapshot
+        aggregate = await self.runtime.load_aggregate(guild_id)
+        snapshot = aggregate.snapshot
         if (
             snapshot is None
-            or not snapshot.admits(session.user_id)
+            or not snapshot.can_access(session.user_id)
             or self.sessions.get(session.id) is not session
             or session.cohort(guild_id) is not None
         ):
             return
-        self._enter(session, home)
+        self._join_guild(session, aggregate)
         if session.intents & ready.GUILDS:
-            self.tell(session, ready.guild_create(session, home, joined=True))
+            self.send(session, ready.build_guild_create(session, aggregate, joined=True))
         operation = OPERATIONS["show_presence"]
         params: dict[str, int | str] = {"user_id": session.user_id, "guild_id": guild_id}
-        await call(self.world, operation, SYSTEM, params)
+        await dispatch(self.runtime, operation, SYSTEM, params)
 
 
-def _moves_bots(home: Home, commit: Commit) -> bool:
+def _changes_bots(aggregate: Aggregate, commit: Commit) -> bool:
     """Return whether a bot joins or leaves a guild, and takes its commands along."""
     return any(
-        type(event) in (GuildMemberAdd, GuildMemberRemove) and home.user(event.user_id).bot
-        for event in commit.tell
+        type(event) in (GuildMemberAdd, GuildMemberRemove) and aggregate.user(event.user_id).bot
+        for event in commit.events
     )
 
 
-def _removal(user_id: int, commit: Commit) -> Removal | None:
+def _removal_reason(user_id: int, commit: Commit) -> RemovalReason | None:
     """Return why a commit takes a guild from a member, or None if the member left."""
-    found: Removal | None = None
-    for event in commit.tell:
+    reason: RemovalReason | None = None
+    for event in commit.events:
         if type(event) is GuildBanAdd and event.ban.user_id == user_id:
             return "banned"
         if isinstance(event, GuildMemberRemove) and event.kicked and event.user_id == user_id:
-            found = "kicked"
-    return found
+            reason = "kicked"
+    return reason

@@ -8,8 +8,15 @@ from collections.abc import Callable
 from operator import call, length_hint
 from typing import cast
 
-from hearth.net.gateway.codec import NUMBERS, Coding, Payload, Stencil, numbers, stencil_of
-from hearth.net.gateway.session import PIECE_BYTES, Cohort, Deferred, Queued, Session
+from hearth.net.gateway.session import MAX_WRITE_BYTES, Cohort, LazyPayload, QueuedPayload, Session
+from hearth.net.gateway.websocket.codec import (
+    SEQUENCE_CACHE,
+    Compression,
+    FrameTemplate,
+    Payload,
+    build_template,
+    format_sequences,
+)
 
 logger = logging.getLogger(__name__)
 
@@ -20,10 +27,10 @@ A step takes less than a millisecond. Events that are committed between two step
 of the sessions that still wait. Under load, this makes the writes larger.
 """
 
-MANY_EVENTS = 64
+LARGE_BACKLOG = 64
 """A session with more pending events gets a step of the event loop for itself."""
 
-SHORTEST_WAIT_S, LONGEST_WAIT_S = 0.001, 0.005
+MIN_WAIT_S, MAX_WAIT_S = 0.001, 0.005
 """Limits of one wait of a large fan-out for messages that are being stored, in seconds.
 
 The log's writer gets the interpreter meanwhile, and the events of these messages join the remaining
@@ -36,34 +43,38 @@ WAIT_PER_WRITE_S = 0.000_005
 _call = cast("Callable[[Callable[[bytes], None], bytes], None]", call)
 
 
-class Pump:
+class WritePump:
     """The sessions with pending events, in the order in which they got the first one.
 
     `is_storing` returns whether messages wait for the log. Call `wake` once they are stored.
-    `hurry` tells the log that a fan-out waits for it.
+    `expedite` tells the log that a fan-out waits for it.
     """
 
     def __init__(
         self,
         invalidate: Callable[[Session], None],
         is_storing: Callable[[], bool],
-        hurry: Callable[[], None],
+        expedite: Callable[[], None],
     ) -> None:
         self.dirty: deque[Session] = deque()
         """Sessions to write to. After appending one, set its `dirty`, and call `wake` later."""
         self._invalidate = invalidate
         """Tells a session to identify again."""
-        self._is_storing, self._hurry = is_storing, hurry
+        self._is_storing, self._expedite = is_storing, expedite
         self._pumping = False
         self._rounds = 0
         """Counts rounds. A round ends when sessions have left `dirty` and are written to."""
-        self._budget_s = LONGEST_WAIT_S
+        self._budget_s = MAX_WAIT_S
         self._waiting: tuple[asyncio.TimerHandle, float] | None = None
         """The timer of the present wait, and when the wait began."""
-        self._cut: tuple[list[Queued], Coding | None, Stencil] = [], None, []
+        self._last_template: tuple[list[QueuedPayload], Compression | None, FrameTemplate] = (
+            [],
+            None,
+            [],
+        )
         """The events and the encoding of the newest stencil, and that stencil."""
 
-    def tell(self, session: Session, event: Payload | Deferred) -> None:
+    def send(self, session: Session, event: Payload | LazyPayload) -> None:
         """Append an event to one session."""
         session.push(event)
         if not session.dirty:
@@ -71,15 +82,15 @@ class Pump:
             self.dirty.append(session)
             self.wake()
 
-    def tell_people(self, cohort: Cohort, event: Payload) -> None:
+    def send_to_users(self, cohort: Cohort, event: Payload) -> None:
         """Append an event to the people of a cohort. Call `wake` later."""
-        for events in cohort.queues or cohort.find_queues():
+        for events in cohort.queues or cohort.build_queues():
             events.append(event)
         # After another event in the same round, all of them wait already.
-        if cohort.told_at != self._rounds:
-            cohort.told_at, dirty = self._rounds, self.dirty
+        if cohort.dirty_round != self._rounds:
+            cohort.dirty_round, dirty = self._rounds, self.dirty
             for session in cohort.sessions:
-                if not session.dirty and session.wants_all:
+                if not session.dirty and session.is_user:
                     session.dirty = True
                     dirty.append(session)
 
@@ -94,18 +105,18 @@ class Pump:
 
     def _step_or_wait(self) -> None:
         is_large = len(self.dirty) > SESSIONS_PER_STEP
-        if is_large and self._budget_s >= SHORTEST_WAIT_S and self._is_storing():
+        if is_large and self._budget_s >= MIN_WAIT_S and self._is_storing():
             timer = asyncio.get_running_loop().call_later(self._budget_s, self._end_wait)
             self._waiting = timer, time.monotonic()
-            self._hurry()
+            self._expedite()
         else:
             self._step()
 
     def _end_wait(self) -> None:
         assert self._waiting is not None
-        (timer, began), self._waiting = self._waiting, None
+        (timer, started_at), self._waiting = self._waiting, None
         timer.cancel()
-        self._budget_s = max(self._budget_s - (time.monotonic() - began), 0.0)
+        self._budget_s = max(self._budget_s - (time.monotonic() - started_at), 0.0)
         asyncio.get_running_loop().call_soon(self._step)
 
     def _step(self) -> None:
@@ -115,36 +126,42 @@ class Pump:
         """
         self._pumping = False
         before = len(self.dirty)
-        take = self.dirty.popleft
-        shared, coding, stencil = self._cut
-        count, known = len(shared), len(NUMBERS)
+        pop_session = self.dirty.popleft
+        shared, coding, template = self._last_template
+        count, known = len(shared), len(SEQUENCE_CACHE)
         sessions: list[Session] = []
         writes: list[Callable[[bytes], None]] = []
         frames: list[list[bytes]] = []
         for _ in range(min(SESSIONS_PER_STEP, before)):
-            session = take()
+            session = pop_session()
             session.dirty = False
             write, sent = session.write, session.sent
             if write is None:
                 continue
             pending = session.events[sent - session.base :]
             if pending != shared or session.coding is not coding:
-                made = stencil_of(pending, session.coding, PIECE_BYTES)
-                if made is None:
+                new_template = build_template(pending, session.coding, MAX_WRITE_BYTES)
+                if new_template is None:
                     self._write(sessions, writes, frames)
                     if self._write_alone(session):
                         continue
                     break
-                shared, coding, stencil = self._cut = pending, session.coding, made
+                shared, coding, template = self._last_template = (
+                    pending,
+                    session.coding,
+                    new_template,
+                )
                 count = len(shared)
             session.sent = last = sent + count
-            stencil[1::2] = NUMBERS[sent:last] if last <= known else numbers(sent, last)
-            frames.append(stencil.copy())
+            template[1::2] = (
+                SEQUENCE_CACHE[sent:last] if last <= known else format_sequences(sent, last)
+            )
+            frames.append(template.copy())
             writes.append(write)
             sessions.append(session)
         self._write(sessions, writes, frames)
         earned_s = max(before - len(self.dirty), 0) * WAIT_PER_WRITE_S
-        self._budget_s = min(self._budget_s + earned_s, LONGEST_WAIT_S)
+        self._budget_s = min(self._budget_s + earned_s, MAX_WAIT_S)
         self.wake()
 
     def _write(
@@ -159,23 +176,23 @@ class Pump:
         in the processor's cache.
         """
         self._rounds += 1
-        left = iter(writes)
-        calls = map(_call, left, map(b"".join, frames))
-        while length_hint(left):
+        remaining = iter(writes)
+        calls = map(_call, remaining, map(b"".join, frames))
+        while length_hint(remaining):
             try:
                 list(calls)
             except Exception:  # noqa: BLE001 - it is logged
-                self._fail(sessions[-1 - length_hint(left)])
+                self._fail(sessions[-1 - length_hint(remaining)])
         del sessions[:], writes[:], frames[:]
 
     def _write_alone(self, session: Session) -> bool:
         """Write the events of one session; return whether this step has time for further ones."""
-        few = session.unsent <= MANY_EVENTS
+        is_small = session.unsent <= LARGE_BACKLOG
         try:
-            session.pump()
+            session.flush()
         except Exception:  # noqa: BLE001 - it is logged
             self._fail(session)
-        return few
+        return is_small
 
     def _fail(self, session: Session) -> None:
         # An event that cannot be encoded fails at every try, and must not stop the others.

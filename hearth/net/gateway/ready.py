@@ -8,47 +8,47 @@ from typing import Any
 import msgspec
 from msgspec import Struct
 
-from hearth.actions.people.gateway import MembersAsked, RequestGuildMembers, nonce_of
-from hearth.actions.people.sessions import id_hash
-from hearth.core.errors import Refused
+from hearth.actions.users.auth.sessions import session_id_hash
+from hearth.actions.users.gateway import MemberRequestResult, RequestGuildMembers, sanitize_nonce
+from hearth.core.bots.models import PRIVILEGED_INTENT_FLAGS
+from hearth.core.errors import ApiError
 from hearth.core.events.base import Intent
-from hearth.core.models.applications import PRIVILEGED
-from hearth.core.models.members import member_object
-from hearth.core.models.presence import presence_object
-from hearth.core.models.private import PrivateChannelObject
-from hearth.core.models.users import Application, PrivateUserObject
-from hearth.core.models.voice import voice_state_object
-from hearth.core.wire import timestamp
-from hearth.net.gateway import mine
-from hearth.net.gateway.codec import Payload
-from hearth.net.gateway.common import common_parts
-from hearth.net.gateway.conversation import Identify
-from hearth.net.gateway.followed import LARGE
-from hearth.net.gateway.mine import Mine
-from hearth.net.gateway.session import Deferred, Session
-from hearth.net.gateway.threads import first_threads
-from hearth.world.home import Home
-from hearth.world.world import World
+from hearth.core.guilds.members import member_object
+from hearth.core.messages.dms.models import DmChannelObject
+from hearth.core.serialization import timestamp
+from hearth.core.users.models import Application, PrivateUserObject
+from hearth.core.users.presence import presence_object
+from hearth.core.voice.models import voice_state_object
+from hearth.net.gateway import ready_user
+from hearth.net.gateway.member_lists.tracker import LARGE_GUILD_THRESHOLD
+from hearth.net.gateway.protocol import Identify
+from hearth.net.gateway.ready_guild import shared_guild_fields
+from hearth.net.gateway.ready_user import ReadyUserData
+from hearth.net.gateway.session import LazyPayload, Session
+from hearth.net.gateway.threads import initial_threads
+from hearth.net.gateway.websocket.codec import Payload
+from hearth.runtime.aggregate import Aggregate
+from hearth.runtime.runtime import Runtime
 
 GUILDS = int(Intent.GUILDS)
 MEMBERS = int(Intent.GUILD_MEMBERS)
 PRESENCES = int(Intent.GUILD_PRESENCES)
 VOICE_STATES = int(Intent.GUILD_VOICE_STATES)
-CHUNK = 1000
+MEMBERS_PER_CHUNK = 1000
 """Maximum members in one GUILD_MEMBERS_CHUNK."""
 
-_ALLOWING = {Intent[name]: pair for name, pair in PRIVILEGED.items()}
+_INTENT_FLAGS = {Intent[name]: pair for name, pair in PRIVILEGED_INTENT_FLAGS.items()}
 """The application flags that allow a privileged intent. One of two is enough."""
 
 _encode = msgspec.json.Encoder().encode
 
 
-def disallowed(intents: int, flags: int) -> bool:
+def has_disallowed_intents(intents: int, flags: int) -> bool:
     """Return whether a bot asks for a privileged intent without the flag for it."""
-    return any(intents & intent and not flags & flag for intent, flag in _ALLOWING.items())
+    return any(intents & intent and not flags & flag for intent, flag in _INTENT_FLAGS.items())
 
 
-def client_of(properties: dict[str, Any]) -> str:
+def client_type(properties: dict[str, Any]) -> str:
     """Return the type of a client by its properties in IDENTIFY: desktop, mobile or web."""
     browser = str(properties.get("browser") or properties.get("$browser") or "").lower()
     if "ios" in browser or "android" in browser:
@@ -56,39 +56,39 @@ def client_of(properties: dict[str, Any]) -> str:
     return "desktop" if browser in ("discord client", "hearth desktop") else "web"
 
 
-def ready(
-    world: World,
+def build_ready(
+    runtime: Runtime,
     session: Session,
     own: PrivateUserObject,
-    homes: list[Home],
-    wish: Identify,
+    aggregates: list[Aggregate],
+    identify: Identify,
     application: Application | None,
     url: str,
-    found: Mine,
-    private: list[PrivateChannelObject],
-) -> list[Deferred]:
+    user_data: ReadyUserData,
+    dms: list[DmChannelObject],
+) -> list[LazyPayload]:
     """Return the READY of a session. For people it has complete guilds, for bots only their IDs.
 
     READY_SUPPLEMENTAL follows if a person's client wants it.
     """
-    beside: dict[str, Any] = {}
+    supplemental: dict[str, Any] = {}
 
-    def make() -> Payload:
+    def build() -> Payload:
         d: dict[str, Any] = {
             "v": 10,
             "user": own,
-            "guilds": [{"id": str(home.key), "unavailable": True} for home in homes]
+            "guilds": [{"id": str(aggregate.id), "unavailable": True} for aggregate in aggregates]
             if application
-            else [guild_object_for(session, home) for home in homes],
+            else [guild_object_for(session, aggregate) for aggregate in aggregates],
             "session_id": session.id,
             "resume_gateway_url": url,
-            "private_channels": private,
+            "private_channels": dms,
             "relationships": [],
             "presences": [],
             "user_settings": {},
             "_trace": ["hearth"],
             "session_type": "normal",
-            "auth_session_id_hash": id_hash(session.token),
+            "auth_session_id_hash": session_id_hash(session.token),
             "geo_ordered_rtc_regions": [],
             "guild_join_requests": [],
         }
@@ -97,44 +97,48 @@ def ready(
         if application is not None:
             d["application"] = {"id": str(application.id), "flags": application.flags}
         else:
-            more = mine.fill(d, world, session, homes, found, private, wish.capabilities)
-            beside.update(more or {})
-        return Payload.of("READY", _encode(d))
+            extra = ready_user.fill_ready(
+                d, runtime, session, aggregates, user_data, dms, identify.capabilities
+            )
+            supplemental.update(extra or {})
+        return Payload.from_json("READY", _encode(d))
 
-    prioritized = wish.capabilities & mine.PRIORITIZED == mine.PRIORITIZED
+    prioritized = identify.capabilities & ready_user.PRIORITIZED == ready_user.PRIORITIZED
     if application is None and prioritized:
-        return [Deferred(make), mine.supplemental(beside)]
-    return [Deferred(make)]
+        return [LazyPayload(build), ready_user.supplemental(supplemental)]
+    return [LazyPayload(build)]
 
 
-def guild_create(session: Session, home: Home, *, joined: bool = False) -> Deferred:
+def build_guild_create(
+    session: Session, aggregate: Aggregate, *, joined: bool = False
+) -> LazyPayload:
     """Return GUILD_CREATE with the visible channels. A guild just `joined` has no `unavailable`."""
 
-    def make() -> Payload:
-        d = guild_object_for(session, home)
+    def build() -> Payload:
+        d = guild_object_for(session, aggregate)
         if not joined:
             d["unavailable"] = False
-        return Payload.of("GUILD_CREATE", _encode(d))
+        return Payload.from_json("GUILD_CREATE", _encode(d))
 
-    return Deferred(make)
+    return LazyPayload(build)
 
 
-def guild_object_for(session: Session, home: Home) -> dict[str, Any]:
+def guild_object_for(session: Session, aggregate: Aggregate) -> dict[str, Any]:
     """Return a guild with its visible channels, members and presences."""
-    snapshot = home.snapshot
-    cohort = session.cohort(home.key)
-    if snapshot is None or home.views is None or cohort is None:
-        return {"id": str(home.key), "unavailable": True}
+    snapshot = aggregate.snapshot
+    cohort = session.cohort(aggregate.id)
+    if snapshot is None or aggregate.visibility is None or cohort is None:
+        return {"id": str(aggregate.id), "unavailable": True}
     own = snapshot.members[session.user_id]
-    bot = not session.wants_all
+    bot = not session.is_user
     large = len(snapshot.members) > max(50, min(session.large_threshold, 250))
     with_presences = bool(session.intents & PRESENCES)
     if not bot:
-        everybody = len(snapshot.members) <= LARGE
-        with_presences = everybody
+        all_members = len(snapshot.members) <= LARGE_GUILD_THRESHOLD
+        with_presences = all_members
     else:
-        everybody = not large and with_presences
-    if everybody:
+        all_members = not large and with_presences
+    if all_members:
         members = list(snapshot.members.values())
     elif bot and with_presences:
         members = [
@@ -146,89 +150,95 @@ def guild_object_for(session: Session, home: Home) -> dict[str, Any]:
             members.append(own)
     else:
         members = [own]
-    if not everybody and bot and session.intents & VOICE_STATES:
+    if not all_members and bot and session.intents & VOICE_STATES:
         # People in visible voice channels are always shown as members.
-        there = {member.user_id for member in members}
+        included = {member.user_id for member in members}
         members += [
             snapshot.members[state.user_id]
             for state in snapshot.voice_states.values()
             if state.user_id in snapshot.members
-            and state.user_id not in there
-            and cohort.sight & home.views.bit(state.channel_id)
+            and state.user_id not in included
+            and cohort.visible & aggregate.visibility.bit(state.channel_id)
         ]
     presences: list[Any] = []
     if with_presences:
         presences = [
-            presence_object(user_id, presence, home.key)
+            presence_object(user_id, presence, aggregate.id)
             for user_id, presence in snapshot.presences.items()
             if not (bot and user_id == session.user_id)
         ]
-    visible = home.views.ids(cohort.sight)
-    seen = set(visible)
-    return common_parts(home, visible) | dict[str, Any](
+    visible = aggregate.visibility.ids(cohort.visible)
+    visible_ids = set(visible)
+    return shared_guild_fields(aggregate, visible) | dict[str, Any](
         joined_at=timestamp(own.joined_at_ms),
         large=large,
         member_count=len(snapshot.members),
         voice_states=[
             voice_state_object(state, snapshot.members.get(state.user_id))
             for state in snapshot.voice_states.values()
-            if state.channel_id in seen and session.intents & VOICE_STATES
+            if state.channel_id in visible_ids and session.intents & VOICE_STATES
         ],
-        members=[member_object(member, home.user(member.user_id)) for member in members],
+        members=[member_object(member, aggregate.user(member.user_id)) for member in members],
         presences=presences,
-        threads=first_threads(session, home),
+        threads=initial_threads(session, aggregate),
     )
 
 
-def may_ask(session: Session, asked: RequestGuildMembers) -> bool:
+def can_request_members(session: Session, request: RequestGuildMembers) -> bool:
     """Return whether opcode 8 is answered. Requesting all members needs their intent."""
-    return not asked.whole or bool(session.intents & MEMBERS)
+    return not request.wants_all or bool(session.intents & MEMBERS)
 
 
-def chunks(session: Session, home: Home, asked: MembersAsked) -> list[Deferred]:
+def build_member_chunks(
+    session: Session, aggregate: Aggregate, request: MemberRequestResult
+) -> list[LazyPayload]:
     """Return the GUILD_MEMBERS_CHUNKs that answer opcode 8. Presences need their intent."""
-    count = max(1, -(-len(asked.user_ids) // CHUNK))
-    return [Deferred(_chunk(session, home, asked, index, count)) for index in range(count)]
+    count = max(1, -(-len(request.user_ids) // MEMBERS_PER_CHUNK))
+    return [
+        LazyPayload(_chunk(session, aggregate, request, index, count)) for index in range(count)
+    ]
 
 
-def _chunk(session: Session, home: Home, asked: MembersAsked, index: int, count: int) -> Any:
-    def make() -> Payload:
-        snapshot = home.snapshot
+def _chunk(
+    session: Session, aggregate: Aggregate, request: MemberRequestResult, index: int, count: int
+) -> Any:
+    def build() -> Payload:
+        snapshot = aggregate.snapshot
         # The user may have left the guild before this is encoded.
-        still = snapshot is not None and snapshot.admits(session.user_id)
-        members = snapshot.members if snapshot is not None and still else {}
-        ids = asked.user_ids[index * CHUNK : (index + 1) * CHUNK]
+        is_member = snapshot is not None and snapshot.can_access(session.user_id)
+        members = snapshot.members if snapshot is not None and is_member else {}
+        ids = request.user_ids[index * MEMBERS_PER_CHUNK : (index + 1) * MEMBERS_PER_CHUNK]
         present = [members[user_id] for user_id in ids if user_id in members]
         d: dict[str, Any] = {
-            "guild_id": str(asked.guild_id),
-            "members": [home.member_json(member) for member in present],
+            "guild_id": str(request.guild_id),
+            "members": [aggregate.member_json(member) for member in present],
             "chunk_index": index,
             "chunk_count": count,
         }
-        if asked.not_found and index == count - 1:
-            d["not_found"] = [str(user_id) for user_id in asked.not_found]
-        if asked.presences and session.intents & PRESENCES and snapshot is not None:
+        if request.not_found and index == count - 1:
+            d["not_found"] = [str(user_id) for user_id in request.not_found]
+        if request.presences and session.intents & PRESENCES and snapshot is not None:
             d["presences"] = [
-                presence_object(member.user_id, snapshot.presences[member.user_id], home.key)
+                presence_object(member.user_id, snapshot.presences[member.user_id], aggregate.id)
                 for member in present
                 if member.user_id in snapshot.presences
             ]
-        if asked.nonce is not None:
-            d["nonce"] = asked.nonce
-        return Payload.of("GUILD_MEMBERS_CHUNK", _encode(d))
+        if request.nonce is not None:
+            d["nonce"] = request.nonce
+        return Payload.from_json("GUILD_MEMBERS_CHUNK", _encode(d))
 
-    return make
+    return build
 
 
-def rate_limited(
-    op: int, body: Struct, guild_id: int | str | None, refused: Refused
+def build_rate_limited(
+    op: int, body: Struct, guild_id: int | str | None, exc: ApiError
 ) -> Payload | None:
     """Return RATE_LIMITED for a refused command, or None if the refusal has another cause."""
-    retry_after = refused.more.get("retry_after")
+    retry_after = exc.extra.get("retry_after")
     if retry_after is None:
         return None
     meta: dict[str, Any] = {}
     if guild_id is not None:
-        meta = {"guild_id": str(guild_id), "nonce": nonce_of(getattr(body, "nonce", None))}
+        meta = {"guild_id": str(guild_id), "nonce": sanitize_nonce(getattr(body, "nonce", None))}
     d = {"opcode": op, "retry_after": retry_after, "meta": meta}
-    return Payload.of("RATE_LIMITED", _encode(d))
+    return Payload.from_json("RATE_LIMITED", _encode(d))

@@ -3,19 +3,19 @@
 from collections.abc import Collection, Sequence
 
 from hearth.core.commits import Commit
-from hearth.core.events.base import Event
-from hearth.core.events.scheduled_events import (
+from hearth.core.community.scheduled_events.events import (
     ScheduledEventCreate,
     ScheduledEventDelete,
     ScheduledEventUpdate,
 )
-from hearth.core.models.guilds import Snapshot
-from hearth.net.gateway.audience import Audience
+from hearth.core.events.base import Event
+from hearth.core.guilds.models import Snapshot
+from hearth.net.gateway.audience import EventRouter
 from hearth.net.gateway.cohorts import GuildSessions
-from hearth.world.home import Home
+from hearth.runtime.aggregate import Aggregate
 
 
-def events_in(
+def visibility_events(
     snapshot: Snapshot, gained: Collection[int], lost: Collection[int]
 ) -> Sequence[Event]:
     """Return the gateway events for sessions that gain and lose these channels."""
@@ -26,13 +26,18 @@ def events_in(
     ]
 
 
-def tell_moves(audience: Audience, home: Home, guild: GuildSessions, commit: Commit) -> None:
+def send_moves(
+    router: EventRouter, aggregate: Aggregate, guild: GuildSessions, commit: Commit
+) -> None:
     """Take an event that moved from those who cannot see it now, and give it to those who can."""
-    for event in commit.tell:
+    for event in commit.events:
         if isinstance(event, ScheduledEventUpdate) and event.moved is not None:
-            gone, come = ScheduledEventDelete(event.moved), ScheduledEventCreate(event.scheduled)
-            for told, other in ((gone, come), (come, gone)):
-                both = {id(cohort) for cohort in guild.hearing(other)}
-                for cohort in guild.hearing(told):
+            deleted, created = (
+                ScheduledEventDelete(event.moved),
+                ScheduledEventCreate(event.scheduled),
+            )
+            for outgoing, other in ((deleted, created), (created, deleted)):
+                both = {id(cohort) for cohort in guild.recipients(other)}
+                for cohort in guild.recipients(outgoing):
                     if id(cohort) not in both:
-                        audience.send_all(cohort.sessions, (told,), home)
+                        router.send_all(cohort.sessions, (outgoing,), aggregate)

@@ -10,11 +10,11 @@ from copy import copy
 from itertools import accumulate, islice
 from operator import attrgetter
 
-from hearth.core.models.presence import PresencePut
-from hearth.core.visibility import Views, message_access, sight
-from hearth.net.gateway.codec import PLAIN, Coding, Payload, frames
+from hearth.core.users.presence import PresencePut
+from hearth.core.visibility import VisibilityIndex, message_access, visible_channels
+from hearth.net.gateway.websocket.codec import PLAIN, Compression, Payload, encode_frames
 
-PIECE_BYTES = 16 * 1024
+MAX_WRITE_BYTES = 16 * 1024
 """Maximum size of one write, and so of the data that waits in a paused connection."""
 
 _size = attrgetter("size")
@@ -23,10 +23,10 @@ MAX_EVENTS = 2048
 MAX_BYTES = 4 * 1024 * 1024
 """Maximum events that a session keeps. It ends if more are unsent; old sent events are dropped."""
 
-STALLED_S = 20.0
+STALL_TIMEOUT_S = 20.0
 """Time without progress after which a connection is cut. Its session can be resumed."""
 
-DETACHED_S = 300.0
+RESUME_TIMEOUT_S = 300.0
 """Time for which a session without a connection can be resumed."""
 
 
@@ -34,25 +34,25 @@ ONLINE = PresencePut()
 """The presence of a session that has set none. Shared: never change it."""
 
 
-class Deferred:
+class LazyPayload:
     """An event that is encoded when it is sent, because it is large: READY, GUILD_CREATE, chunks.
 
-    It has the attributes of a `Payload` that `frames` needs.
+    It has the attributes of a `Payload` that `encode_frames` needs.
     """
 
-    __slots__ = ("_made", "make")
+    __slots__ = ("_payload", "build")
 
-    def __init__(self, make: Callable[[], Payload]) -> None:
-        self.make: Callable[[], Payload] | None = make
-        self._made: Payload | None = None
+    def __init__(self, build: Callable[[], Payload]) -> None:
+        self.build: Callable[[], Payload] | None = build
+        self._payload: Payload | None = None
 
     @property
     def payload(self) -> Payload:
         """The payload, encoded at the first call."""
-        if self._made is None:
-            assert self.make is not None
-            self._made, self.make = self.make(), None
-        return self._made
+        if self._payload is None:
+            assert self.build is not None
+            self._payload, self.build = self.build(), None
+        return self._payload
 
     @property
     def plain(self) -> tuple[bytes, bytes]:
@@ -71,33 +71,38 @@ class Deferred:
     @property
     def size(self) -> int:
         """The size of a plain frame in bytes, or 0 before the event is encoded."""
-        return 0 if self._made is None else self._made.size
+        return 0 if self._payload is None else self._payload.size
 
 
-Queued = Payload | Deferred
+QueuedPayload = Payload | LazyPayload
 
 
 class Cohort:
     """Sessions that see the same channels, and have access to the same messages.
 
-    `sight` and `messages` have bit i set for channel i of the views.
+    `visible` and `readable` have bit i set for channel i of the views.
     """
 
     __slots__ = (
         "bots",
+        "dirty_round",
         "guild_id",
         "key",
-        "messages",
         "queues",
+        "readable",
         "roles",
         "sessions",
-        "sight",
-        "told_at",
         "user_id",
+        "visible",
     )
 
     def __init__(
-        self, guild_id: int, key: Hashable, roles: tuple[int, ...], user_id: int, views: Views
+        self,
+        guild_id: int,
+        key: Hashable,
+        roles: tuple[int, ...],
+        user_id: int,
+        visibility: VisibilityIndex,
     ) -> None:
         self.guild_id = guild_id
         self.key = key
@@ -106,18 +111,18 @@ class Cohort:
         self.sessions: dict[Session, None] = {}
         self.bots: dict[Session, None] = {}
         """Those of `sessions` that belong to bots."""
-        self.queues: Sequence[list[Queued]] = ()
-        """The `events` lists of people's sessions. Empty until `find_queues` runs."""
-        self.told_at = -1
+        self.queues: Sequence[list[QueuedPayload]] = ()
+        """The `events` lists of people's sessions. Empty until `build_queues` runs."""
+        self.dirty_round = -1
         """The pump's count of rounds when it last marked these people's sessions as `dirty`."""
-        self.look(views)
+        self.update_visibility(visibility)
 
     def add(self, session: "Session") -> None:
         """Add a session."""
         self.sessions[session] = None
-        if not session.wants_all:
+        if not session.is_user:
             self.bots[session] = None
-        self.queues, self.told_at = (), -1
+        self.queues, self.dirty_round = (), -1
 
     def remove(self, session: "Session") -> None:
         """Remove a session, if it is here."""
@@ -125,21 +130,21 @@ class Cohort:
         self.bots.pop(session, None)
         self.queues = ()
 
-    def emptied(self) -> "Cohort":
+    def empty_copy(self) -> "Cohort":
         """Return a copy without sessions."""
         part = copy(self)
         part.sessions, part.bots, part.queues = {}, {}, ()
         return part
 
-    def find_queues(self) -> Sequence[list[Queued]]:
+    def build_queues(self) -> Sequence[list[QueuedPayload]]:
         """Create `queues` and return it."""
-        self.queues = [each.events for each in self.sessions if each.wants_all]
+        self.queues = [session.events for session in self.sessions if session.is_user]
         return self.queues
 
-    def look(self, views: Views) -> None:
-        """Update `sight` and `messages` after a change of channels or roles."""
-        self.sight = sight(views, self.roles, self.user_id)
-        self.messages = message_access(views, self.roles, self.user_id, self.sight)
+    def update_visibility(self, visibility: VisibilityIndex) -> None:
+        """Update `visible` and `readable` after a change of channels or roles."""
+        self.visible = visible_channels(visibility, self.roles, self.user_id)
+        self.readable = message_access(visibility, self.roles, self.user_id, self.visible)
 
 
 class Session:
@@ -155,20 +160,20 @@ class Session:
         "client",
         "coding",
         "cohorts",
+        "detached_at",
         "dirty",
         "events",
         "hiding",
         "id",
         "intents",
+        "is_user",
         "large_threshold",
         "presence",
         "present",
         "sent",
         "shard",
-        "since",
         "token",
         "user_id",
-        "wants_all",
         "write",
     )
 
@@ -187,19 +192,19 @@ class Session:
         self.user_id = user_id
         self.token = token
         self.intents = intents
-        self.wants_all = not bot
+        self.is_user = not bot
         """Whether all visible events are sent, as to people. Bots get events by intent."""
         self.shard = shard
         self.client = client
         self.cohorts: tuple[Cohort, ...] = ()
         """One cohort for each guild. A dict would need five times the memory."""
-        self.events: list[Queued] = []
+        self.events: list[QueuedPayload] = []
         """Cohorts refer to this list. Never replace it once the session has joined one."""
         self.base = 0
         self.sent = 0
         self.dirty = False
         self.write: Callable[[bytes], None] | None = None
-        self.coding: Coding = PLAIN
+        self.coding: Compression = PLAIN
         self.large_threshold = 50
         """GUILD_CREATE of a guild with more members lists online members only."""
         self.presence = ONLINE
@@ -208,11 +213,11 @@ class Session:
         """Whether others may still see an earlier presence, because a change has not arrived."""
         self.present = False
         """Whether the session counts for its user's presence."""
-        self.since = 0.0
+        self.detached_at = 0.0
         """When the session lost its connection, in monotonic seconds."""
 
     @property
-    def may_be_seen(self) -> bool:
+    def may_appear_online(self) -> bool:
         """Whether others may see this session as online."""
         return self.hiding or self.presence.is_visible
 
@@ -238,16 +243,16 @@ class Session:
         """The number of pending events."""
         return self.base + len(self.events) - self.sent
 
-    def push(self, event: Queued) -> None:
-        """Append an event. `pump` writes it."""
+    def push(self, event: QueuedPayload) -> None:
+        """Append an event. `flush` writes it."""
         self.events.append(event)
 
-    def pump(self) -> None:
+    def flush(self) -> None:
         """Write pending events until none is left or the connection pauses."""
         events = self.events
         start = self.sent - self.base
         while (write := self.write) is not None and start < len(events):
-            data, count = frames(events, self.sent + 1, self.coding, PIECE_BYTES, start)
+            data, count = encode_frames(events, self.sent + 1, self.coding, MAX_WRITE_BYTES, start)
             self.sent += count
             start += count
             write(data)

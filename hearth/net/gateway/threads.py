@@ -1,7 +1,8 @@
 """Finds the sessions that see a thread, and tells them about threads and their members.
 
 A public thread has the audience of its channel. A private one has its members and the moderators of
-its channel. Threads are no part of `Views`, so that they neither split nor regroup cohorts.
+its channel. Threads are no part of `VisibilityIndex`, so that they neither split nor regroup
+cohorts.
 """
 
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
@@ -12,7 +13,10 @@ from msgspec import Raw
 from msgspec.structs import replace
 
 from hearth.core.events.base import Event, Intent
-from hearth.core.events.threads import (
+from hearth.core.guilds.channels import Channel, ChannelType
+from hearth.core.guilds.models import Snapshot
+from hearth.core.threads.access import can_view_channel, can_view_private_threads, visible_threads
+from hearth.core.threads.events import (
     ThreadCreate,
     ThreadDelete,
     ThreadEvent,
@@ -20,35 +24,32 @@ from hearth.core.events.threads import (
     ThreadMembersUpdate,
     ThreadMemberUpdate,
     ThreadUpdate,
-    shown_thread,
+    render_thread,
 )
-from hearth.core.models.channels import Channel, ChannelType
-from hearth.core.models.guilds import Snapshot
-from hearth.core.models.threads import Thread, ThreadCount, ThreadObject, thread_object
-from hearth.core.thread_access import moderates, sees, visible_threads
-from hearth.core.visibility import Views, cohort_key
-from hearth.net.gateway.codec import Payload
+from hearth.core.threads.models import Thread, ThreadCount, ThreadObject, thread_object
+from hearth.core.visibility import VisibilityIndex, cohort_key
 from hearth.net.gateway.cohorts import GuildSessions
 from hearth.net.gateway.session import Cohort, Session
-from hearth.world.home import Home
+from hearth.net.gateway.websocket.codec import Payload
+from hearth.runtime.aggregate import Aggregate
 
 _encode = msgspec.json.Encoder().encode
 
 
-def first_threads(session: Session, home: Home) -> list[ThreadObject | Raw]:
+def initial_threads(session: Session, aggregate: Aggregate) -> list[ThreadObject | Raw]:
     """Return the threads of a guild for READY and GUILD_CREATE.
 
     Bots get all active threads that they see. People get those that they have joined, so that the
     threads of others cost them nothing.
     """
-    snapshot, me = home.snapshot, session.user_id
+    snapshot, user_id = aggregate.snapshot, session.user_id
     assert snapshot is not None
-    threads = snapshot.joined_by(me) if session.wants_all else snapshot.threads.values()
+    threads = snapshot.joined_threads(user_id) if session.is_user else snapshot.threads.values()
     if not threads:
         return []
     return [
-        shown_thread(home, each, me) if me in each.members else _thread_json(each)
-        for each in visible_threads(snapshot, snapshot.members[me], threads)
+        render_thread(aggregate, each, user_id) if user_id in each.members else _thread_json(each)
+        for each in visible_threads(snapshot, snapshot.members[user_id], threads)
     ]
 
 
@@ -58,55 +59,59 @@ def _thread_json(thread: Thread) -> Raw:
     return Raw(_encode(thread_object(thread)))
 
 
-def moderation_turns(
-    before: Snapshot, after: Snapshot, views: Views, sessions: Iterable[Session]
+def diff_private_thread_access(
+    before: Snapshot, after: Snapshot, visibility: VisibilityIndex, sessions: Iterable[Session]
 ) -> list[tuple[Session, list[int], list[int]]]:
     """Return (session, channel IDs gained, channel IDs lost) for the sight of all private threads.
 
     Only channels count that have such threads and stay visible. Call this before regrouping,
     because members change in place, and only the cohorts still know the former roles.
     """
-    private = (each.channel for each in after.threads.values())
+    private = (thread.channel for thread in after.threads.values())
     ids = {each.parent_id or 0 for each in private if each.type == ChannelType.PRIVATE_THREAD}
     ids = sorted(i for i in ids if i in before.channels and i in after.channels)
-    known: dict[Hashable, tuple[list[int], list[int]]] = {}
+    cache: dict[Hashable, tuple[list[int], list[int]]] = {}
     found: list[tuple[Session, list[int], list[int]]] = []
     for session in sessions if ids else ():
-        cohort, member = session.cohort(views.guild_id), after.members.get(session.user_id)
+        cohort, member = session.cohort(visibility.guild_id), after.members.get(session.user_id)
         if cohort is None or member is None:
             continue
-        key = cohort, cohort_key(views, after.the_guild, member)
-        if key not in known:
-            gained, lost = known[key] = [], []
+        key = cohort, cohort_key(visibility, after.required_guild, member)
+        if key not in cache:
+            gained, lost = cache[key] = [], []
             former = replace(member, roles=cohort.roles)
             for i in ids:
                 old, new = before.channels[i], after.channels[i]
-                now = moderates(after, member, new)
-                turned = now != moderates(before, former, old)
-                if turned and sees(before, former, old) and sees(after, member, new):
+                now = can_view_private_threads(after, member, new)
+                changed = now != can_view_private_threads(before, former, old)
+                if (
+                    changed
+                    and can_view_channel(before, former, old)
+                    and can_view_channel(after, member, new)
+                ):
                     (gained if now else lost).append(i)
-        if any(known[key]):
-            found.append((session, *known[key]))
+        if any(cache[key]):
+            found.append((session, *cache[key]))
     return found
 
 
-class ThreadAudience:
+class ThreadEventRouter:
     """Delivers the events of threads to the sessions of this process."""
 
     def __init__(
-        self, tell: Callable[[Session, Payload], None], of_user: Mapping[int, Sequence[Session]]
+        self, enqueue: Callable[[Session, Payload], None], by_user: Mapping[int, Sequence[Session]]
     ) -> None:
-        self._tell = tell
-        self._of_user = of_user
+        self._enqueue = enqueue
+        self._by_user = by_user
 
-    def hearing(self, event: Event, snapshot: Snapshot, guild: GuildSessions) -> list[Cohort]:
+    def recipients(self, event: Event, snapshot: Snapshot, guild: GuildSessions) -> list[Cohort]:
         """Return the sessions that see the thread of an event, as cohorts; none for a channel."""
         thread = None if event.to == "guild" else snapshot.thread(event.channel_id)
-        return [] if thread is None else self._seeing(thread, snapshot, guild)
+        return [] if thread is None else self._viewers(thread, snapshot, guild)
 
-    def _seeing(self, thread: Thread, snapshot: Snapshot, guild: GuildSessions) -> list[Cohort]:
+    def _viewers(self, thread: Thread, snapshot: Snapshot, guild: GuildSessions) -> list[Cohort]:
         channel = thread.channel
-        cohorts = guild.reading(channel.parent_id or 0)
+        cohorts = guild.readers(channel.parent_id or 0)
         if channel.type != ChannelType.PRIVATE_THREAD or not cohorts:
             return cohorts
         parent = snapshot.channels[channel.parent_id or 0]
@@ -114,14 +119,14 @@ class ThreadAudience:
         parts: dict[Cohort, Cohort] = {}
         for cohort in cohorts:
             # All members of a cohort have the same permissions as this one.
-            one = snapshot.members[next(iter(cohort.sessions)).user_id]
-            if one.user_id in guild.views.sponsors:
-                if sees(snapshot.with_threads([thread]), one, channel):
+            sample = snapshot.members[next(iter(cohort.sessions)).user_id]
+            if sample.user_id in guild.visibility.sponsors:
+                if can_view_channel(snapshot.with_threads([thread]), sample, channel):
                     found.append(cohort)
-            elif moderates(snapshot, one, parent):
+            elif can_view_private_threads(snapshot, sample, parent):
                 found.append(cohort)
             else:
-                parts[cohort] = cohort.emptied()
+                parts[cohort] = cohort.empty_copy()
         for session in self._sessions_of(thread.members, guild):
             own = session.cohort(guild.guild_id)
             if own is not None and (part := parts.get(own)) is not None:
@@ -133,97 +138,109 @@ class ThreadAudience:
         return [
             session
             for user_id in user_ids
-            for session in self._of_user.get(user_id, ())
+            for session in self._by_user.get(user_id, ())
             if session.cohort(guild.guild_id) is not None
         ]
 
-    def tell(self, event: ThreadEvent, home: Home, guild: GuildSessions) -> None:
+    def route(self, event: ThreadEvent, aggregate: Aggregate, guild: GuildSessions) -> None:
         """Tell the sessions that see a thread, and its members what only they need to know."""
-        snapshot = home.snapshot
+        snapshot = aggregate.snapshot
         assert snapshot is not None
         thread = snapshot.thread(event.thread_id)
         if isinstance(event, ThreadDelete):
-            members = {each.user_id: each for each in event.members}
+            members = {member.user_id: member for member in event.members}
             thread = Thread(event.channel, members, ThreadCount(thread_id=event.thread_id))
         if thread is None:
             return
-        seeing = [s for cohort in self._seeing(thread, snapshot, guild) for s in cohort.sessions]
-        joined = [session for session in seeing if session.user_id in thread.members]
+        viewers = [s for cohort in self._viewers(thread, snapshot, guild) for s in cohort.sessions]
+        joined = [session for session in viewers if session.user_id in thread.members]
         if isinstance(event, ThreadCreate):
-            self._send([s for s in seeing if s.user_id not in thread.members], event, home)
+            self._send([s for s in viewers if s.user_id not in thread.members], event, aggregate)
             for session in joined:
-                self._send([session], ThreadCreate(event.thread_id, True, session.user_id), home)
+                self._send(
+                    [session], ThreadCreate(event.thread_id, True, session.user_id), aggregate
+                )
         elif isinstance(event, ThreadMembersUpdate):
-            self._tell_members(event, thread.channel, seeing, home, guild)
+            self._send_member_changes(event, thread.channel, viewers, aggregate, guild)
         else:
-            self._send(seeing, event, home)
+            self._send(viewers, event, aggregate)
         if isinstance(event, ThreadUpdate) and event.unarchived:
             for session in joined:
-                self._send([session], ThreadMemberUpdate(thread.members[session.user_id]), home)
+                self._send(
+                    [session], ThreadMemberUpdate(thread.members[session.user_id]), aggregate
+                )
 
-    def _tell_members(
+    def _send_member_changes(
         self,
         event: ThreadMembersUpdate,
         channel: Channel,
-        seeing: list[Session],
-        home: Home,
+        viewers: list[Session],
+        aggregate: Aggregate,
         guild: GuildSessions,
     ) -> None:
         """Tell of joined and removed members. These users need no intent to hear of themselves."""
-        added, still = set(event.added), set(seeing)
-        for session in () if event.founding else seeing:
+        added, still_visible = set(event.added), set(viewers)
+        for session in () if event.founding else viewers:
             if session.user_id in added:
-                self._send([session], ThreadCreate(channel.id, False, session.user_id), home)
-        about = added.union(event.removed)
-        self._send([s for s in seeing if s.user_id not in about], event, home)
-        self._send([s for s in seeing if s.user_id in about], event, home, Intent.GUILDS)
-        parent = guild.reading(channel.parent_id or 0)
+                self._send([session], ThreadCreate(channel.id, False, session.user_id), aggregate)
+        affected = added.union(event.removed)
+        self._send([s for s in viewers if s.user_id not in affected], event, aggregate)
+        self._send([s for s in viewers if s.user_id in affected], event, aggregate, Intent.GUILDS)
+        parent = guild.readers(channel.parent_id or 0)
         for session in self._sessions_of(event.removed, guild):
-            if session not in still and session.cohort(guild.guild_id) in parent:
+            if session not in still_visible and session.cohort(guild.guild_id) in parent:
                 own = ThreadMembersUpdate(channel.id, removed=(session.user_id,))
-                self._send([session], own, home, Intent.GUILDS)
-                if session.wants_all:
-                    self._send([session], ThreadDelete(channel.id, channel), home)
+                self._send([session], own, aggregate, Intent.GUILDS)
+                if session.is_user:
+                    self._send([session], ThreadDelete(channel.id, channel), aggregate)
 
-    def sync(self, sessions: Iterable[Session], home: Home, parent_ids: list[int] | None) -> None:
+    def sync(
+        self, sessions: Iterable[Session], aggregate: Aggregate, parent_ids: list[int] | None
+    ) -> None:
         """Send sessions the active threads of channels that they have gained, or of the guild."""
-        snapshot = home.snapshot
+        snapshot = aggregate.snapshot
         assert snapshot is not None
         threads = list(snapshot.threads.values())
         if parent_ids is not None:
             parents = set(parent_ids)
-            threads = [each for each in threads if each.channel.parent_id in parents]
+            threads = [thread for thread in threads if thread.channel.parent_id in parents]
             if not threads:
                 return
         for session in sessions:
             member = snapshot.members[session.user_id]
             own = threads
-            if parent_ids is not None and session.wants_all:
-                own = [each for each in threads if session.user_id in each.members]
+            if parent_ids is not None and session.is_user:
+                own = [thread for thread in threads if session.user_id in thread.members]
             own = visible_threads(snapshot, member, own)
             if own or parent_ids is None:
-                self._send([session], ThreadListSync(session.user_id, own, parent_ids), home)
+                self._send([session], ThreadListSync(session.user_id, own, parent_ids), aggregate)
 
-    def turn(self, session: Session, home: Home, gained: list[int], lost: list[int]) -> None:
+    def send_access_change(
+        self, session: Session, aggregate: Aggregate, gained: list[int], lost: list[int]
+    ) -> None:
         """Tell a session that it now sees all private threads of channels, or no longer does.
 
         A bot gets the channels' threads anew. A person's client only forgets the hidden ones.
         """
-        snapshot, me, parent_ids = home.snapshot, session.user_id, gained + lost
+        snapshot, user_id, parent_ids = aggregate.snapshot, session.user_id, gained + lost
         assert snapshot is not None
         threads = [t for t in snapshot.threads.values() if t.channel.parent_id in parent_ids]
-        seen = visible_threads(snapshot, snapshot.members[me], threads)
-        if not session.wants_all:
-            self._send([session], ThreadListSync(me, seen, parent_ids), home)
+        visible = visible_threads(snapshot, snapshot.members[user_id], threads)
+        if not session.is_user:
+            self._send([session], ThreadListSync(user_id, visible, parent_ids), aggregate)
             return
-        still = {each.channel.id for each in seen}
-        for channel in (each.channel for each in threads if each.channel.id not in still):
-            self._send([session], ThreadDelete(channel.id, channel), home)
+        still_visible = {each.channel.id for each in visible}
+        for channel in (
+            thread.channel for thread in threads if thread.channel.id not in still_visible
+        ):
+            self._send([session], ThreadDelete(channel.id, channel), aggregate)
 
-    def _send(self, sessions: Iterable[Session], event: Event, home: Home, intent: int = 0) -> None:
+    def _send(
+        self, sessions: Iterable[Session], event: Event, aggregate: Aggregate, intent: int = 0
+    ) -> None:
         """Tell those of `sessions` that have the event's intent, or else the given one."""
         payload: Payload | None = None
         for session in sessions:
             if session.intents & (intent or event.intent):
-                payload = payload or Payload.of(event.name, _encode(event.data(home)))
-                self._tell(session, payload)
+                payload = payload or Payload.from_json(event.name, _encode(event.data(aggregate)))
+                self._enqueue(session, payload)

@@ -10,7 +10,7 @@ from collections.abc import Callable
 import msgspec
 from msgspec import Struct
 
-from hearth.net.gateway.session import Deferred, Session
+from hearth.net.gateway.session import LazyPayload, Session
 
 logger = logging.getLogger(__name__)
 
@@ -21,7 +21,7 @@ class _Opcode(Struct):
     op: int
 
 
-def received(data: bytes, session: Session | None) -> None:
+def log_received(data: bytes, session: Session | None) -> None:
     """Log a message of a client."""
     if logger.isEnabledFor(logging.DEBUG):
         try:
@@ -31,17 +31,17 @@ def received(data: bytes, session: Session | None) -> None:
         logger.debug("< op=%s bytes=%d session=%s", op, len(data), _name(session))
 
 
-def sent(op: int, d: bytes, session: Session | None) -> None:
+def log_sent(op: int, d: bytes, session: Session | None) -> None:
     """Log a payload to a client that is no event."""
     logger.debug("> op=%d bytes=%d session=%s", op, len(d), _name(session))
 
 
-def closed(arrow: str, code: int, session: Session | None) -> None:
+def log_close(arrow: str, code: int, session: Session | None) -> None:
     """Log a close frame: `<` from the client, `>` to the client."""
     logger.debug("%s close=%d session=%s", arrow, code, _name(session))
 
 
-def writer(session: Session, write: Write) -> Write:
+def wrap_writer(session: Session, write: Write) -> Write:
     """Return `write`, or at level debug a function that also logs the events that it writes."""
     if not logger.isEnabledFor(logging.DEBUG):
         return write
@@ -52,7 +52,7 @@ def writer(session: Session, write: Write) -> Write:
         nonlocal logged
         for s in range(logged + 1, session.sent + 1):
             event = session.events[s - session.base - 1]
-            payload = event.payload if isinstance(event, Deferred) else event
+            payload = event.payload if isinstance(event, LazyPayload) else event
             logger.debug(
                 "> op=0 t=%s s=%d bytes=%d session=%s", payload.t, s, len(payload.d), session.id
             )

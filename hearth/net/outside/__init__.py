@@ -1,1 +1,1 @@
-"""Requests that Hearth itself sends: pushes, e-mail and link previews."""
+"""The former name of `net/outbound`, kept for one entry point of pre-0.1.0 servers."""

@@ -1,1 +1,1 @@
-"""The HTTP door: the API v10, the page, and the way to the gateway."""
+"""The HTTP server: REST API, file downloads, the web client and the API reference."""

@@ -9,35 +9,43 @@ from urllib.parse import unquote
 
 from msgspec import Struct
 
-from hearth.actions.messages.direct_uploads import take_in_named
-from hearth.actions.unsupported import UNSUPPORTED
+from hearth.actions.messages.files.direct_uploads import ingest_referenced_uploads
 from hearth.core.errors import (
     INVALID_API_VERSION,
     ROUTE_NOT_FOUND,
     UNAUTHORIZED,
-    Refused,
+    ApiError,
     invalid_form,
 )
-from hearth.core.operations import ANONYMOUS, OPERATIONS, File, Operation, Png, Principal, Reply
-from hearth.core.wire import encode
-from hearth.net.proxies import counted_as
+from hearth.core.operations import (
+    ANONYMOUS,
+    OPERATIONS,
+    UNSUPPORTED,
+    FileDownload,
+    Operation,
+    OperationResult,
+    PngImage,
+    Principal,
+)
+from hearth.core.serialization import encode
+from hearth.net.proxies import rate_limit_key
 from hearth.net.rest import oauth
 from hearth.net.rest.bodies import Request, read_body, read_json, read_query
-from hearth.net.rest.ordinary import Ordinary
-from hearth.net.rest.reference import DOCUMENTS
-from hearth.net.rest.replies import Answer, limit_lines
-from hearth.net.rest.routes import Routes, parameters
-from hearth.world.gate import Check, Sent, call
-from hearth.world.scopes import Open
-from hearth.world.world import World
+from hearth.net.rest.fast_parser import FastRequest
+from hearth.net.rest.reference import DOCUMENT_PATHS
+from hearth.net.rest.responses import ApiResponse, rate_limit_headers
+from hearth.net.rest.router import Router, parse_path_params
+from hearth.runtime.dispatch import PermissionCheck, RequestContent, dispatch
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import PublicScope
 
-PATH = re.compile(r"/api(?:/v(\d+))?(/.*)$")
+API_PATH = re.compile(r"/api(?:/v(\d+))?(/.*)$")
 """The paths of the API: the version, if there is one, and the path of the operation."""
 
-KEPT, KEPT_LENGTH = 512, 108
+ROUTE_CACHE_SIZE, MAX_CACHED_PATH_LENGTH = 512, 108
 """Number and maximum length of the latest paths whose route is remembered."""
 
-_HEADERS = {
+_HEADER_PARAMS = {
     "agent": "User-Agent",
     "client": "Authorization",
     "event": "X-GitHub-Event",
@@ -48,9 +56,9 @@ _HEADERS = {
 }
 """The headers that operations can get as parameters."""
 
-_WANT_DOOR = frozenset({"get_gateway", "get_bot_gateway"})
+_NEED_GATEWAY_URL = frozenset({"get_gateway", "get_bot_gateway"})
 
-_WANT_CLIENT = "/auth/", "/users/@me", "/applications/"
+_NEED_CLIENT_INFO = "/auth/", "/users/@me", "/applications/"
 """Operations that need facts about the client, because they check an identity."""
 
 
@@ -62,146 +70,162 @@ class Route(Struct, frozen=True, gc=False, kw_only=True):
     """The parameters in the path, as text."""
     params: dict[str, Any] | None
     """The same with their types, or None if one is invalid."""
-    facts: tuple[str, ...]
+    context_params: tuple[str, ...]
     """The names of further parameters, which are facts about the request."""
     is_json: bool
-    """Whether every response is an `Answer`."""
-    is_shared: bool
+    """Whether every response is an `ApiResponse`."""
+    allows_cors: bool
     """Whether pages of other sites may read the response."""
 
 
-class Api:
+class RestApi:
     """The HTTP API of one process.
 
-    `count` counts the request of a user against the limit over all operations. `client` returns the
-    address of a request's client, and `gateway_url` the URL of the gateway for this client.
+    `count_request` counts the request of a user against the limit over all operations. `client_ip`
+    returns the address of a request's client, and `gateway_url` the URL of the gateway for this
+    client.
     """
 
     def __init__(
         self,
-        world: World,
-        count: Callable[[Principal], None],
-        client: Callable[[Request], str],
+        runtime: Runtime,
+        count_request: Callable[[Principal], None],
+        client_ip: Callable[[Request], str],
         gateway_url: Callable[[Request], str],
     ) -> None:
-        self._world = world
-        self._count = count
-        self._client = client
+        self._runtime = runtime
+        self._count_request = count_request
+        self._client_ip = client_ip
         self._gateway_url = gateway_url
-        self._routes = Routes([*OPERATIONS.values(), *UNSUPPORTED.values()])
-        self._recall = lru_cache(KEPT)(self._search)
+        self._router = Router([*OPERATIONS.values(), *UNSUPPORTED.values()])
+        self._resolve_cached = lru_cache(ROUTE_CACHE_SIZE)(self._resolve)
 
     def route(self, method: str, path: str) -> Route:
-        """Return the route of a path that matches `PATH`; raise `Refused` if it has none."""
-        return (self._recall if len(path) <= KEPT_LENGTH else self._search)(method, path)
+        """Return the route of a path that matches `API_PATH`; raise `ApiError` if it has none."""
+        return (self._resolve_cached if len(path) <= MAX_CACHED_PATH_LENGTH else self._resolve)(
+            method, path
+        )
 
-    def _search(self, method: str, whole_path: str) -> Route:
-        matched = PATH.match(whole_path)
+    def _resolve(self, method: str, full_path: str) -> Route:
+        matched = API_PATH.match(full_path)
         if matched is None:
-            raise Refused(ROUTE_NOT_FOUND)
+            raise ApiError(ROUTE_NOT_FOUND)
         version, path = matched.groups()
         # Many senders have a webhook URL with an old version, which Discord still takes.
         is_old_webhook = version in ("6", "7", "8") and path.startswith("/webhooks/")
         if version not in (None, "9", "10") and not is_old_webhook:
-            raise Refused(INVALID_API_VERSION)
-        operation, values = self._routes.find(method, path)
+            raise ApiError(INVALID_API_VERSION)
+        operation, values = self._router.find(method, path)
         params = None
-        with suppress(Refused):
-            params = parameters(operation, values)
+        with suppress(ApiError):
+            params = parse_path_params(operation, values)
         kinds = operation.returns, *get_args(operation.returns)
-        is_page = path in DOCUMENTS or path == oauth.AUTHORIZE
+        is_page = path in DOCUMENT_PATHS or path == oauth.AUTHORIZE_PATH
         return Route(
             operation=operation,
             values=values,
             params=params,
-            facts=_facts_for(operation),
-            is_json=not (is_page or operation.returns is str or File in kinds or Png in kinds),
-            is_shared=oauth.is_for_other_sites(operation),
+            context_params=_context_params_for(operation),
+            is_json=not (
+                is_page or operation.returns is str or FileDownload in kinds or PngImage in kinds
+            ),
+            allows_cors=oauth.allows_cors(operation),
         )
 
-    async def call(self, request: Request, route: Route) -> Reply:
-        """Find the caller, and run the operation. Raises `Refused`."""
+    async def call(self, request: Request, route: Route) -> OperationResult:
+        """Find the caller, and run the operation. Raises `ApiError`."""
         operation = route.operation
-        who = ANONYMOUS if operation.scope.token_in_path else await self._who(request, operation)
+        caller = (
+            ANONYMOUS
+            if operation.scope.token_in_path
+            else await self._authenticate(request, operation)
+        )
         # Only callers with a token learn that an ID is invalid.
-        params = parameters(operation, route.values) if route.params is None else {**route.params}
-        for name in route.facts:
-            params[name] = self._fact(request, name)
-        read = partial(self._read, request, operation, who, params)
-        return await call(self._world, operation, who, params, read=read)
+        params = (
+            parse_path_params(operation, route.values) if route.params is None else {**route.params}
+        )
+        for name in route.context_params:
+            params[name] = self._context_param(request, name)
+        read = partial(self._read_request, request, operation, caller, params)
+        return await dispatch(self._runtime, operation, caller, params, read=read)
 
-    def answer(self, route: Route, reply: Reply) -> Answer:
+    def build_response(self, route: Route, result: OperationResult) -> ApiResponse:
         """Return the answer with a reply that is JSON or empty."""
-        operation, lines = route.operation, limit_lines(reply.limit, self._world.clock.wall())
-        if operation.status == 204 or reply.value is None:
-            return Answer(204, b"", lines)
-        if "client" in route.facts:
-            return Answer(200, encode(reply.value), oauth.NO_STORE + lines)
-        return Answer(201 if reply.created else operation.status, encode(reply.value), lines)
+        operation, lines = (
+            route.operation,
+            rate_limit_headers(result.limit, self._runtime.clock.wall()),
+        )
+        if operation.status == 204 or result.value is None:
+            return ApiResponse(204, b"", lines)
+        if "client" in route.context_params:
+            return ApiResponse(200, encode(result.value), oauth.NO_STORE + lines)
+        return ApiResponse(201 if result.created else operation.status, encode(result.value), lines)
 
-    async def _who(self, request: Request, operation: Operation) -> Principal:
+    async def _authenticate(self, request: Request, operation: Operation) -> Principal:
         token = request.headers.get("Authorization")
-        who = None if token is None else await self._world.tokens.authenticate(token)
-        if who is None and token is not None and operation.oauth:
-            who = await oauth.bearer_of(self._world, token)
-        if who is None:
-            if issubclass(operation.scope, Open):
+        caller = None if token is None else await self._runtime.tokens.authenticate(token)
+        if caller is None and token is not None and operation.oauth:
+            caller = await oauth.authenticate_header(self._runtime, token)
+        if caller is None:
+            if issubclass(operation.scope, PublicScope):
                 return ANONYMOUS
-            raise Refused(UNAUTHORIZED)
-        self._count(who)
-        return who
+            raise ApiError(UNAUTHORIZED)
+        self._count_request(caller)
+        return caller
 
-    def _fact(self, request: Request, name: str) -> str:
+    def _context_param(self, request: Request, name: str) -> str:
         if name == "address":
-            return counted_as(self._client(request))
+            return rate_limit_key(self._client_ip(request))
         if name == "gateway_url":
             return self._gateway_url(request)
-        return header_text(request, _HEADERS[name])
+        return header_text(request, _HEADER_PARAMS[name])
 
-    async def _read(
+    async def _read_request(
         self,
         request: Request,
         operation: Operation,
-        who: Principal,
+        caller: Principal,
         params: dict[str, Any],
-        check: Check,
-    ) -> Sent:
-        """Return the content of a request. This is the gate's `Reader`."""
-        world, reason = self._world, request.headers.get("X-Audit-Log-Reason")
-        sent = Sent(reason=None if reason is None else _reason(reason))
+        check: PermissionCheck,
+    ) -> RequestContent:
+        """Return the content of a request. This is the dispatcher's `Reader`."""
+        runtime, reason = self._runtime, request.headers.get("X-Audit-Log-Reason")
+        content = RequestContent(reason=None if reason is None else _parse_audit_reason(reason))
         if operation.query is not None:
-            sent.query = read_query(request, operation)
+            content.query = read_query(request, operation)
         if operation.body is None:
-            return sent
-        if isinstance(request, Ordinary):
-            sent.body = read_json(request, operation)
+            return content
+        if isinstance(request, FastRequest):
+            content.body = read_json(request, operation)
         else:
-            sender = operation.scope.sender(who, params)
-            sent.body, sent.uploads = await read_body(world, sender, request, operation, check)
-        if world.direct is not None:
-            await take_in_named(world, who.user_id, sent.body)
+            sender = operation.scope.uploader_id(caller, params)
+            content.body, content.uploads = await read_body(
+                runtime, sender, request, operation, check
+            )
+        if runtime.files.presigner is not None:
+            await ingest_referenced_uploads(runtime, caller.user_id, content.body)
         # The token may have been revoked during a long upload.
-        if who.token and not world.tokens.knows(who):
+        if caller.token and not runtime.tokens.is_cached(caller):
             token = request.headers.get("Authorization", "")
-            if await world.tokens.authenticate(token) is None:
-                raise Refused(UNAUTHORIZED)
-        return sent
+            if await runtime.tokens.authenticate(token) is None:
+                raise ApiError(UNAUTHORIZED)
+        return content
 
 
-def _facts_for(operation: Operation) -> tuple[str, ...]:
+def _context_params_for(operation: Operation) -> tuple[str, ...]:
     """Return the names of the facts about a request that an operation gets as parameters."""
-    facts: list[str] = []
-    if not operation.scope.token_in_path and issubclass(operation.scope, Open):
-        facts += ["address", "client"] if operation.name in oauth.TOKEN_ROUTES else ["address"]
-    if operation.op is None and operation.name in _WANT_DOOR:
-        facts += ["gateway_url"]
+    names: list[str] = []
+    if not operation.scope.token_in_path and issubclass(operation.scope, PublicScope):
+        names += ["address", "client"] if operation.name in oauth.TOKEN_ROUTES else ["address"]
+    if operation.op is None and operation.name in _NEED_GATEWAY_URL:
+        names += ["gateway_url"]
     elif operation.name == "execute_github_compatible_webhook":
-        facts += ["event"]
+        names += ["event"]
     elif operation.path.startswith("/console/"):
-        facts += ["address", "proof"]
-    elif operation.method != "GET" and operation.path.startswith(_WANT_CLIENT):
-        facts += ["address", "agent", "properties", "language", "fingerprint"]
-    return tuple(dict.fromkeys(facts))
+        names += ["address", "proof"]
+    elif operation.method != "GET" and operation.path.startswith(_NEED_CLIENT_INFO):
+        names += ["address", "agent", "properties", "language", "fingerprint"]
+    return tuple(dict.fromkeys(names))
 
 
 def header_text(request: Request, name: str) -> str:
@@ -209,7 +233,7 @@ def header_text(request: Request, name: str) -> str:
     return request.headers.get(name, "").encode(errors="replace").decode()
 
 
-def _reason(header: str) -> str | None:
+def _parse_audit_reason(header: str) -> str | None:
     """Return the text of X-Audit-Log-Reason: percent-encoded UTF-8 with 1 to 512 characters."""
     try:
         reason = unquote(header, errors="strict").strip()

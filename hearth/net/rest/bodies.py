@@ -11,48 +11,48 @@ from aiohttp.http_exceptions import HttpProcessingError
 from msgspec import Struct
 from multidict import MultiDict
 
-from hearth.actions.messages.attachments import receive
-from hearth.core.errors import BODY_TOO_LARGE, Refused, invalid_form
+from hearth.actions.messages.files.attachments import receive_upload
+from hearth.core.errors import BODY_TOO_LARGE, ApiError, invalid_form
 from hearth.core.json_limits import MAX_TEXT_BYTES, too_large
-from hearth.core.models.attachments import MOST_FILES, Upload
+from hearth.core.messages.files.attachments import MAX_ATTACHMENTS, Upload
+from hearth.core.messages.files.blobs import CHUNK_BYTES
 from hearth.core.operations import Operation, RawBody
-from hearth.core.ports.blobs import PIECE_BYTES
-from hearth.core.wire import decode, decode_query
+from hearth.core.serialization import decode, decode_query
+from hearth.net.rest.fast_parser import FastRequest
 from hearth.net.rest.multipart import BoundedMultipartReader, read_text
-from hearth.net.rest.ordinary import Ordinary
-from hearth.net.rest.replies import JSON
+from hearth.net.rest.responses import JSON
 from hearth.net.rest.urlencoded import parse_form
-from hearth.world.gate import Check
-from hearth.world.world import World
+from hearth.runtime.dispatch import PermissionCheck
+from hearth.runtime.runtime import Runtime
 
 CONTENT_TYPE_INVALID = "CONTENT_TYPE_INVALID"
 
-MOST_PARTS = 100
+MAX_PARTS = 100
 """Maximum parts of a multipart body: ten files, and the fields of the largest form."""
 
-KEPT_QUERY_LENGTH = 64
+MAX_CACHED_QUERY_LENGTH = 64
 """Maximum length of the queries that are decoded only once. Their forms must be frozen."""
 
-Files = tuple[Upload, ...]
+Uploads = tuple[Upload, ...]
 
-Request = web.BaseRequest | Ordinary
+Request = web.BaseRequest | FastRequest
 
 
-def read_json(request: Ordinary, operation: Operation) -> Any:
+def read_json(request: FastRequest, operation: Operation) -> Any:
     """Return the body of an ordinary request as the operation's form, as `read_body` does."""
     form = operation.body
     if len(request.body) > operation.body_bytes:
-        raise Refused(BODY_TOO_LARGE)
+        raise ApiError(BODY_TOO_LARGE)
     return decode(form, request.body or (b"[]" if operation.body_is_list else b"{}"))
 
 
 async def read_body(
-    world: World,
+    runtime: Runtime,
     sender: int,
     request: web.BaseRequest,
     operation: Operation,
-    check: Check,
-) -> tuple[Any, Files]:
+    check: PermissionCheck,
+) -> tuple[Any, Uploads]:
     """Return the request's body as the operation's form, and the files that came with it.
 
     An absent body is {}, or [] for a list. Files are stored while they arrive, and count against
@@ -60,51 +60,53 @@ async def read_body(
     who may not send files. Raises 50035 and 50109 as `decode` does, and 50035 for other content
     types.
     """
-    form, most = operation.body, operation.body_bytes
-    kind = JSON if request.headers.get(CONTENT_TYPE) == JSON else request.content_type
+    form, max_bytes = operation.body, operation.body_bytes
+    content_type = JSON if request.headers.get(CONTENT_TYPE) == JSON else request.content_type
     if operation.body_is_list:
-        return decode(form, await _whole(request, most) or b"[]"), ()
-    if kind == "multipart/form-data":
-        return await _read_multipart(world, sender, request, operation, check)
-    raw = await _whole(request, most)
+        return decode(form, await _read_all(request, max_bytes) or b"[]"), ()
+    if content_type == "multipart/form-data":
+        return await _read_multipart(runtime, sender, request, operation, check)
+    raw = await _read_all(request, max_bytes)
     if not raw:
         return decode(form, b"{}"), ()
-    if kind == "application/octet-stream" and issubclass(form, RawBody):
+    if content_type == "application/octet-stream" and issubclass(form, RawBody):
         return form(raw), ()
     # Scripts for webhooks often send JSON with another type, such as the default of curl.
-    if kind == JSON or (operation.scope.token_in_path and raw.lstrip().startswith(b"{")):
+    if content_type == JSON or (operation.scope.token_in_path and raw.lstrip().startswith(b"{")):
         return decode(form, raw), ()
-    if kind == "application/x-www-form-urlencoded":
+    if content_type == "application/x-www-form-urlencoded":
         if len(raw) <= MAX_TEXT_BYTES and not _is_utf8(raw):
-            raise _bad_type("form is not UTF-8")
+            raise _content_type_error("form is not UTF-8")
         return _from_fields(operation, parse_form(raw)), ()
-    raise _bad_type("Expected \"Content-Type\" header to be one of {'application/json'}.")
+    raise _content_type_error("Expected \"Content-Type\" header to be one of {'application/json'}.")
 
 
 def read_query(request: Request, operation: Operation) -> Any:
     """Return the request's query as the operation's form. Raises 50035."""
     assert operation.query is not None
-    text = request.query_text if isinstance(request, Ordinary) else request.rel_url.raw_query_string
-    if operation.query.__struct_config__.frozen and len(text) <= KEPT_QUERY_LENGTH:
-        return _kept_query(operation.query, text)
+    text = (
+        request.query_text if isinstance(request, FastRequest) else request.rel_url.raw_query_string
+    )
+    if operation.query.__struct_config__.frozen and len(text) <= MAX_CACHED_QUERY_LENGTH:
+        return _decode_query_cached(operation.query, text)
     return decode_query(operation.query, request.rel_url.query)
 
 
 @lru_cache(256)
-def _kept_query(form: type[Struct], text: str) -> Struct:
+def _decode_query_cached(form: type[Struct], text: str) -> Struct:
     return decode_query(form, MultiDict(parse_qsl(text, keep_blank_values=True)))
 
 
-async def _whole(request: web.BaseRequest, most: int) -> bytes:
-    """Return a body of at most `most` bytes."""
+async def _read_all(request: web.BaseRequest, max_bytes: int) -> bytes:
+    """Return a body of at most `max_bytes` bytes."""
     content = request.content
-    if content.is_eof() and content.total_bytes <= most:
+    if content.is_eof() and content.total_bytes <= max_bytes:
         return content.read_nowait()  # Most bodies arrive together with their head.
     body = bytearray()
     async for chunk in content.iter_any():
         body += chunk
-        if len(body) > most:
-            raise web.HTTPRequestEntityTooLarge(most)
+        if len(body) > max_bytes:
+            raise web.HTTPRequestEntityTooLarge(max_bytes)
     return bytes(body)
 
 
@@ -116,22 +118,22 @@ def _is_utf8(raw: bytes) -> bool:
     return True
 
 
-def _bad_type(message: str) -> Refused:
+def _content_type_error(message: str) -> ApiError:
     return invalid_form(((), CONTENT_TYPE_INVALID, message))
 
 
 async def _read_multipart(
-    world: World,
+    runtime: Runtime,
     sender: int,
     request: web.BaseRequest,
     operation: Operation,
-    check: Check,
-) -> tuple[Struct, Files]:
+    check: PermissionCheck,
+) -> tuple[Struct, Uploads]:
     try:
-        fields, files = await _parts(world, sender, request, operation, check)
+        fields, files = await _read_parts(runtime, sender, request, operation, check)
     except (ValueError, AssertionError, LookupError, RuntimeError, HttpProcessingError):
         # aiohttp raises these for incomplete parts, and for unknown charsets and encodings.
-        raise _bad_type("multipart body is malformed") from None
+        raise _content_type_error("multipart body is malformed") from None
     return _from_fields(operation, fields), files
 
 
@@ -153,21 +155,21 @@ def _from_fields(operation: Operation, fields: MultiDict[bytes]) -> Struct:
     return decode_query(operation.body, texts)
 
 
-async def _parts(
-    world: World,
+async def _read_parts(
+    runtime: Runtime,
     sender: int,
     request: web.BaseRequest,
     operation: Operation,
-    check: Check,
-) -> tuple[MultiDict[bytes], Files]:
+    check: PermissionCheck,
+) -> tuple[MultiDict[bytes], Uploads]:
     fields: MultiDict[bytes] = MultiDict()
     files: list[Upload] = []
     # aiohttp limits each part. This limits all fields together.
-    left = request.client_max_size
+    remaining = request.client_max_size
     async for part in BoundedMultipartReader(request):
         if not isinstance(part, BodyPartReader):
             raise ValueError("nested multipart")
-        if len(fields) + len(files) == MOST_PARTS:
+        if len(fields) + len(files) == MAX_PARTS:
             raise ValueError("too many parts")
         name = part.name or ""
         # Invalid UTF-8 arrives as surrogates. Encoding them raises a ValueError.
@@ -176,22 +178,26 @@ async def _parts(
             if not operation.files:
                 text = "Files do not come with this."
                 raise invalid_form(((name,), "FILES_NOT_ALLOWED", text))
-            if len(files) == MOST_FILES:
-                text = f"Must be {MOST_FILES} or fewer in length."
+            if len(files) == MAX_ATTACHMENTS:
+                text = f"Must be {MAX_ATTACHMENTS} or fewer in length."
                 raise invalid_form((("files",), "BASE_TYPE_MAX_LENGTH", text))
             if not files:
                 await check(operation.files)
-            said = part.headers.get("Content-Type")
-            files.append(await receive(world, sender, name, part.filename, said, _chunks(part)))
+            declared_type = part.headers.get("Content-Type")
+            files.append(
+                await receive_upload(
+                    runtime, sender, name, part.filename, declared_type, _chunks(part)
+                )
+            )
         else:
             text = await read_text(part)
-            left -= len(text)
-            if left < 0:
+            remaining -= len(text)
+            if remaining < 0:
                 raise web.HTTPRequestEntityTooLarge(request.client_max_size)
             fields.add(name, text.encode())
     return fields, tuple(files)
 
 
 async def _chunks(part: BodyPartReader) -> AsyncIterator[bytes]:
-    while chunk := await part.read_chunk(PIECE_BYTES):
+    while chunk := await part.read_chunk(CHUNK_BYTES):
         yield chunk

@@ -1,4 +1,4 @@
-"""Serves pictures and attachments, in full or in ranges. No file can run as a web page."""
+"""Serves images and attachments, in full or in ranges. No file can run as a web page."""
 
 import asyncio
 import re
@@ -8,26 +8,26 @@ from urllib.parse import quote
 
 from aiohttp import web
 
-from hearth.core.default_avatars import default_avatar
-from hearth.core.default_sounds import DEFAULT_SOUNDS, default_sound
-from hearth.core.errors import ROUTE_NOT_FOUND, Refused
-from hearth.core.file_names import content_disposition
-from hearth.core.gif_urls import proxy_target
+from hearth.core.community.widget_avatars import resolve_widget_avatar
+from hearth.core.errors import ROUTE_NOT_FOUND, ApiError
 from hearth.core.ids import MAX_ID
-from hearth.core.images import MIME, ImageType
-from hearth.core.models.assets import Asset
-from hearth.core.models.attachments import StoredFile, is_signed
-from hearth.core.operations import File, Png
-from hearth.core.ports.blobs import Blobs, NoBlob
-from hearth.core.ports.failures import StorageFull
-from hearth.core.ports.pictures import BadPicture
-from hearth.core.widget_avatars import resolve_widget_avatar
-from hearth.world.world import World
+from hearth.core.messages.files.assets import Asset
+from hearth.core.messages.files.attachments import StoredFile, has_valid_signature
+from hearth.core.messages.files.blobs import BlobNotFoundError, BlobStore
+from hearth.core.messages.files.filenames import content_disposition
+from hearth.core.messages.files.image_processor import InvalidImageError
+from hearth.core.messages.files.images import IMAGE_MIME_TYPES, OutputImageType
+from hearth.core.messages.gifs.proxy_urls import proxy_target
+from hearth.core.operations import FileDownload, PngImage
+from hearth.core.ports.errors import StorageFullError
+from hearth.core.users.default_avatars import default_avatar
+from hearth.core.voice.default_sounds import DEFAULT_SOUNDS, render_default_sound
+from hearth.runtime.runtime import Runtime
 
-FOR_EVER = "public, max-age=31536000, immutable"
-FOR_A_DAY = "private, max-age=86400, immutable"
+CACHE_FOREVER = "public, max-age=31536000, immutable"
+CACHE_ONE_DAY = "private, max-age=86400, immutable"
 
-GUARDED: Mapping[str, str] = {
+SECURITY_HEADERS: Mapping[str, str] = {
     "X-Content-Type-Options": "nosniff",
     "Content-Security-Policy": "default-src 'none'; sandbox",
     "Cross-Origin-Resource-Policy": "cross-origin",
@@ -35,20 +35,23 @@ GUARDED: Mapping[str, str] = {
 }
 """Headers of every file. Browsers must not guess its type or run scripts in it."""
 
-SIGNED_S = 600
+SIGNED_URL_TTL_S = 600
 """Minimum time for which a signed address of the bucket works."""
 
-PLAYED_S = 6 * 3600
+PLAYBACK_URL_TTL_S = 6 * 3600
 """The same for sounds and videos. Players keep the address, and use it again after each pause."""
 
-_HARMLESS = re.compile(
+_SAFE_TYPES = re.compile(
     r"image/(png|jpeg|gif|webp|avif|heic)|audio/(mpeg|flac|ogg|wav|aiff|aac|mp4|webm)"
     r"|video/(mp4|webm|ogg|quicktime)|text/plain; charset=utf-8"
 )
-"""Types that run no script. A bucket cannot send `GUARDED`, so all others become plain bytes."""
+"""Types that run no script.
+
+A bucket cannot send `SECURITY_HEADERS`, so all others become plain bytes.
+"""
 
 _ID = r"\d{1,20}"
-_PICTURE = re.compile(
+_IMAGE = re.compile(
     rf"^((?:avatars|icons|splashes|discovery-splashes|banners|role-icons|channel-icons)/{_ID}"
     rf"|(?:app-icons|home-headers|guild-events)/{_ID}"
     rf"|guilds/{_ID}/users/{_ID}/(?:avatars|banners))"
@@ -61,225 +64,248 @@ _COVER = re.compile(
 _EXPRESSION = re.compile(rf"^((?:emojis|stickers)/{_ID})()\.(png|jpe?g|gif|webp)$")
 _SOUND = re.compile(rf"^soundboard-sounds/({_ID})(?:\.mp3|\.ogg)?$")
 _ATTACHMENT = re.compile(rf"^attachments/({_ID})/({_ID})/[^/]+$")
-_DEFAULT = re.compile(r"^embed/avatars/([0-5])\.png$")
+_DEFAULT_AVATAR = re.compile(r"^embed/avatars/([0-5])\.png$")
 _RANGE = re.compile(r"^bytes=(\d{0,19})-(\d{0,19})$")
 
-_TYPES: Mapping[str, ImageType] = {
+_TYPES: Mapping[str, OutputImageType] = {
     "png": "png", "jpg": "jpeg", "jpeg": "jpeg", "gif": "gif", "webp": "webp",
 }  # fmt: skip
 
-LEAST_SIZE, MOST_SIZE = 16, 4096
+MIN_SIZE, MAX_SIZE = 16, 4096
 
 MAX_PREVIEW_BYTES = 160_000
 """Maximum size of a still image with `quality=preview`, however noisy the photo is."""
 
 
-class Files:
+class FileRoutes:
     """Answers requests below /cdn and /media."""
 
-    def __init__(self, world: World) -> None:
-        self._world = world
+    def __init__(self, runtime: Runtime) -> None:
+        self._runtime = runtime
 
-    async def answer(self, request: web.BaseRequest, path: str) -> web.StreamResponse:
+    async def respond(self, request: web.BaseRequest, path: str) -> web.StreamResponse:
         """Return the file at `path`, the part after /cdn/ or /media/, or refuse with 404."""
         try:
-            return await self._found(request, resolve_widget_avatar(self._world.settings.key, path))
-        except NoBlob:
-            raise Refused(ROUTE_NOT_FOUND) from None
-        except StorageFull as error:
-            raise error.refused() from error
+            return await self._route(
+                request, resolve_widget_avatar(self._runtime.settings.key, path)
+            )
+        except BlobNotFoundError:
+            raise ApiError(ROUTE_NOT_FOUND) from None
+        except StorageFullError as error:
+            raise error.to_api_error() from error
 
-    async def _found(self, request: web.BaseRequest, path: str) -> web.StreamResponse:
-        found = _PICTURE.match(path) or _EXPRESSION.match(path)
-        if found is not None:
-            find = self._world.directory.asset
-            # A webhook has many pictures, each with its hash in the path.
-            asset = await find(found[1])
-            if asset is None or (asset.hash or "") != found[2]:
-                asset = await find(f"{found[1]}/{found[2]}")
+    async def _route(self, request: web.BaseRequest, path: str) -> web.StreamResponse:
+        match = _IMAGE.match(path) or _EXPRESSION.match(path)
+        if match is not None:
+            find = self._runtime.metadata.asset
+            # A webhook has many images, each with its hash in the path.
+            asset = await find(match[1])
+            if asset is None or (asset.hash or "") != match[2]:
+                asset = await find(f"{match[1]}/{match[2]}")
             # Emojis and stickers have no hash, in the database and in the path.
-            if asset is not None and (asset.hash or "") == found[2]:
-                return await self._picture(request, asset, _TYPES[found[3]])
-        found = _COVER.match(path)
-        if found is not None:
-            asset = await self._world.directory.asset(f"app-covers/{found[1]}")
-            if asset is not None and asset.hash == found[2]:
-                return await self._picture(request, asset, _TYPES[found[3]])
+            if asset is not None and (asset.hash or "") == match[2]:
+                return await self._serve_image(request, asset, _TYPES[match[3]])
+        match = _COVER.match(path)
+        if match is not None:
+            asset = await self._runtime.metadata.asset(f"app-covers/{match[1]}")
+            if asset is not None and asset.hash == match[2]:
+                return await self._serve_image(request, asset, _TYPES[match[3]])
         attachment = _ATTACHMENT.match(path)
         if attachment is not None:
-            return await self._attachment(request, int(attachment[1]), int(attachment[2]))
+            return await self._serve_attachment(request, int(attachment[1]), int(attachment[2]))
         if path.startswith("gifs/"):
-            return await self._gif(request, path.removeprefix("gifs/"))
+            return await self._serve_gif(request, path.removeprefix("gifs/"))
         sound = _SOUND.match(path)
         if sound is not None:
-            return await self._sound(request, int(sound[1]))
-        default = _DEFAULT.match(path)
+            return await self._serve_sound(request, int(sound[1]))
+        default = _DEFAULT_AVATAR.match(path)
         if default is not None:
-            headers = {**GUARDED, "Content-Type": "image/png", "Cache-Control": FOR_EVER}
+            headers = {
+                **SECURITY_HEADERS,
+                "Content-Type": "image/png",
+                "Cache-Control": CACHE_FOREVER,
+            }
             return web.Response(body=default_avatar(int(default[1])), headers=headers)
-        raise Refused(ROUTE_NOT_FOUND)
+        raise ApiError(ROUTE_NOT_FOUND)
 
     async def download(
-        self, request: web.BaseRequest, file: File, more: Mapping[str, str]
+        self, request: web.BaseRequest, file: FileDownload, extra_headers: Mapping[str, str]
     ) -> web.StreamResponse:
-        """Return a private file of the caller as a download, with `more` headers."""
+        """Return a private file of the caller as a download, with `extra_headers` headers."""
         headers = {
             "Content-Type": "application/octet-stream",
             "Content-Disposition": content_disposition("attachment", file.name, file.title),
             "Cache-Control": "no-store",
             "X-Content-Type-Options": "nosniff",
-            **more,
+            **extra_headers,
         }
-        exports, id = self._world.exports, file.export_id
+        exports, id = self._runtime.exports.bucket, file.export_id
         if exports is None or not id:
             return web.FileResponse(file.path, headers=headers)
         try:
             size = await exports.size(id)
             return await self._send(request, size, f'"{id}"', partial(exports.read, id), headers)
-        except StorageFull as error:
-            raise error.refused() from error
+        except StorageFullError as error:
+            raise error.to_api_error() from error
 
-    async def _gif(self, request: web.BaseRequest, token: str) -> web.StreamResponse:
+    async def _serve_gif(self, request: web.BaseRequest, token: str) -> web.StreamResponse:
         """Return an external GIF for the picker, or its first frame with `animated=false`."""
-        world = self._world
-        target = proxy_target(world.settings.key, token)
-        if target is None or target.expires_s <= world.clock.wall() or world.gif_proxy is None:
-            raise Refused(ROUTE_NOT_FOUND)
-        file = await world.gif_proxy.fetch(target.url, target.user_id)
+        runtime = self._runtime
+        target = proxy_target(runtime.settings.key, token)
+        if (
+            target is None
+            or target.expires_s <= runtime.clock.wall()
+            or runtime.messages.gif_proxy is None
+        ):
+            raise ApiError(ROUTE_NOT_FOUND)
+        file = await runtime.messages.gif_proxy.fetch(target.url, target.user_id)
         if file is None or file.content_type is None:
-            raise Refused(ROUTE_NOT_FOUND)
-        headers = {"Content-Type": file.content_type, "Cache-Control": FOR_A_DAY}
+            raise ApiError(ROUTE_NOT_FOUND)
+        headers = {"Content-Type": file.content_type, "Cache-Control": CACHE_ONE_DAY}
         if not file.animated or request.query.get("animated") != "false":
-            return await self._blob(request, world.blobs, file.blob, headers)
+            return await self._serve_blob(request, runtime.blobs, file.blob, headers)
         try:
-            key = await world.pictures.variant(file.blob, "webp", 512, moving=False)
-        except BadPicture:
-            raise Refused(ROUTE_NOT_FOUND) from None
-        headers["Content-Type"] = MIME["webp"]
-        return await self._blob(request, world.pictures.cache, key, headers)
+            key = await runtime.images.make_variant(file.blob, "webp", 512, animated=False)
+        except InvalidImageError:
+            raise ApiError(ROUTE_NOT_FOUND) from None
+        headers["Content-Type"] = IMAGE_MIME_TYPES["webp"]
+        return await self._serve_blob(request, runtime.images.cache, key, headers)
 
-    async def _sound(self, request: web.BaseRequest, id: int) -> web.StreamResponse:
+    async def _serve_sound(self, request: web.BaseRequest, id: int) -> web.StreamResponse:
         """Return a sound of the soundboard."""
         if id in DEFAULT_SOUNDS:
-            data = await asyncio.to_thread(default_sound, id)
+            data = await asyncio.to_thread(render_default_sound, id)
 
             async def read(start: int, end: int) -> AsyncIterator[bytes]:
                 yield data[start:end]
 
-            headers = {"Content-Type": "audio/wav", "Cache-Control": FOR_A_DAY}
+            headers = {"Content-Type": "audio/wav", "Cache-Control": CACHE_ONE_DAY}
             return await self._send(request, len(data), f'"{id}-{len(data)}"', read, headers)
-        asset = await self._world.directory.asset(f"soundboard-sounds/{id}")
+        asset = await self._runtime.metadata.asset(f"soundboard-sounds/{id}")
         if asset is None:
-            raise Refused(ROUTE_NOT_FOUND)
-        headers = {"Content-Type": asset.type, "Cache-Control": FOR_EVER}
-        return await self._blob(request, self._world.blobs, asset.blob, headers)
+            raise ApiError(ROUTE_NOT_FOUND)
+        headers = {"Content-Type": asset.type, "Cache-Control": CACHE_FOREVER}
+        return await self._serve_blob(request, self._runtime.blobs, asset.blob, headers)
 
-    async def _attachment(
+    async def _serve_attachment(
         self, request: web.BaseRequest, channel_id: int, id: int
     ) -> web.StreamResponse:
         """Return an attachment if its address was signed here and has not expired."""
-        world, query = self._world, request.query
-        file = await world.directory.file(id) if id <= MAX_ID else None
+        runtime, query = self._runtime, request.query
+        file = await runtime.metadata.file(id) if id <= MAX_ID else None
         if file is None or file.channel_id != channel_id:
-            raise Refused(ROUTE_NOT_FOUND)
+            raise ApiError(ROUTE_NOT_FOUND)
         # The signature counts, not the current name: an edit may have renamed the file.
-        place = f"attachments/{channel_id}/{id}/{quote(request.path.rpartition('/')[2])}"
-        given = (query.get("ex", ""), query.get("is", ""), query.get("hm", ""))
-        if not is_signed(world.settings.key, world.clock.wall(), place, *given):
-            raise Refused(ROUTE_NOT_FOUND)
-        kind = file.content_type or "application/octet-stream"
-        shown = kind.startswith(("image/", "audio/", "video/")) and kind != "image/svg+xml"
-        if kind == "text/plain":
-            kind, shown = "text/plain; charset=utf-8", True
-        shown = shown and query.get("download") != "true"
-        how = "inline" if shown else "attachment"
+        signed_path = f"attachments/{channel_id}/{id}/{quote(request.path.rpartition('/')[2])}"
+        signature = (query.get("ex", ""), query.get("is", ""), query.get("hm", ""))
+        if not has_valid_signature(
+            runtime.settings.key, runtime.clock.wall(), signed_path, *signature
+        ):
+            raise ApiError(ROUTE_NOT_FOUND)
+        content_type = file.content_type or "application/octet-stream"
+        inline = (
+            content_type.startswith(("image/", "audio/", "video/"))
+            and content_type != "image/svg+xml"
+        )
+        if content_type == "text/plain":
+            content_type, inline = "text/plain; charset=utf-8", True
+        inline = inline and query.get("download") != "true"
+        disposition = "inline" if inline else "attachment"
         headers = {
-            "Content-Type": kind,
-            "Cache-Control": FOR_A_DAY,
-            "Content-Disposition": content_disposition(how, file.filename, file.title),
+            "Content-Type": content_type,
+            "Cache-Control": CACHE_ONE_DAY,
+            "Content-Disposition": content_disposition(disposition, file.filename, file.title),
         }
-        wanted = _wanted_variant(query)
+        requested = _requested_variant(query)
         # Pages read the preview of a text file, which a bucket without a CORS rule would refuse.
         is_preview = query.get("quality") == "preview"
-        if wanted is None and request.method == "GET" and not is_preview:
-            elsewhere = await self._in_bucket(file, kind, shown=shown)
-            if elsewhere is not None:
-                return elsewhere
-        if wanted is None or kind not in MIME.values():
-            return await self._blob(request, world.blobs, file.blob, headers)
-        # The media proxy: another size or format of the picture.
-        type, size, moving = wanted
-        form = type or _TYPES.get(kind.removeprefix("image/"), "webp")
+        if requested is None and request.method == "GET" and not is_preview:
+            redirect = await self._redirect_to_bucket(file, content_type, inline=inline)
+            if redirect is not None:
+                return redirect
+        if requested is None or content_type not in IMAGE_MIME_TYPES.values():
+            return await self._serve_blob(request, runtime.blobs, file.blob, headers)
+        # The media proxy: another size or format of the image.
+        type, size, animated = requested
+        form = type or _TYPES.get(content_type.removeprefix("image/"), "webp")
         max_bytes = MAX_PREVIEW_BYTES if is_preview else None
         try:
-            key = await world.pictures.variant(
-                file.blob, form, size or MOST_SIZE, moving=moving, max_bytes=max_bytes
+            key = await runtime.images.make_variant(
+                file.blob, form, size or MAX_SIZE, animated=animated, max_bytes=max_bytes
             )
-        except BadPicture as error:
+        except InvalidImageError as error:
             headers |= {"X-Preview-Error": error.cause, "Cache-Control": "private, max-age=60"}
-            return await self._blob(request, world.blobs, file.blob, headers)
-        headers["Content-Type"] = MIME[form]
-        return await self._blob(request, world.pictures.cache, key, headers)
+            return await self._serve_blob(request, runtime.blobs, file.blob, headers)
+        headers["Content-Type"] = IMAGE_MIME_TYPES[form]
+        return await self._serve_blob(request, runtime.images.cache, key, headers)
 
-    async def _in_bucket(self, file: StoredFile, kind: str, *, shown: bool) -> web.Response | None:
+    async def _redirect_to_bucket(
+        self, file: StoredFile, content_type: str, *, inline: bool
+    ) -> web.Response | None:
         """Return a redirect to a signed address of the bucket, if readers are sent there."""
-        direct = self._world.direct
+        direct = self._runtime.files.presigner
         if direct is None:
             return None
-        if not _HARMLESS.fullmatch(kind):
-            kind, shown = "application/octet-stream", False
-        how = content_disposition("inline" if shown else "attachment", file.filename, file.title)
-        valid_s = PLAYED_S if kind.startswith(("audio/", "video/")) else SIGNED_S
-        url = await direct.download_url(file.blob, kind, how, valid_s)
+        if not _SAFE_TYPES.fullmatch(content_type):
+            content_type, inline = "application/octet-stream", False
+        disposition = content_disposition(
+            "inline" if inline else "attachment", file.filename, file.title
+        )
+        valid_s = (
+            PLAYBACK_URL_TTL_S
+            if content_type.startswith(("audio/", "video/"))
+            else SIGNED_URL_TTL_S
+        )
+        url = await direct.download_url(file.blob, content_type, disposition, valid_s)
         if url is None:
             return None
-        if await self._world.blobs.size(file.blob) is None:
-            raise NoBlob
-        headers = {"Location": url, "Cache-Control": f"private, max-age={SIGNED_S // 2}"}
-        return web.Response(status=302, headers={**GUARDED, **headers})
+        if await self._runtime.blobs.size(file.blob) is None:
+            raise BlobNotFoundError
+        headers = {"Location": url, "Cache-Control": f"private, max-age={SIGNED_URL_TTL_S // 2}"}
+        return web.Response(status=302, headers={**SECURITY_HEADERS, **headers})
 
-    async def _picture(
-        self, request: web.BaseRequest, asset: Asset, type: ImageType
+    async def _serve_image(
+        self, request: web.BaseRequest, asset: Asset, type: OutputImageType
     ) -> web.StreamResponse:
-        """Return a picture in the format and size that the URL asks for.
+        """Return an image in the format and size that the URL asks for.
 
         Animations stay animated as GIF, and as WebP with `animated=true`.
         """
-        size = _size(request.query.get("size"))
-        moving = type == "gif" or (
+        size = _parse_size(request.query.get("size"))
+        animated = type == "gif" or (
             type == "webp" and request.query.get("animated", "").lower() in ("true", "1")
         )
-        headers = {"Content-Type": MIME[type], "Cache-Control": FOR_EVER}
+        headers = {"Content-Type": IMAGE_MIME_TYPES[type], "Cache-Control": CACHE_FOREVER}
         if type == asset.type and size is None:
-            return await self._blob(request, self._world.blobs, asset.blob, headers)
-        pictures = self._world.pictures
+            return await self._serve_blob(request, self._runtime.blobs, asset.blob, headers)
+        images = self._runtime.images
         try:
-            key = await pictures.variant(asset.blob, type, size or MOST_SIZE, moving=moving)
-        except BadPicture:
-            raise Refused(ROUTE_NOT_FOUND) from None
-        return await self._blob(request, pictures.cache, key, headers)
+            key = await images.make_variant(asset.blob, type, size or MAX_SIZE, animated=animated)
+        except InvalidImageError:
+            raise ApiError(ROUTE_NOT_FOUND) from None
+        return await self._serve_blob(request, images.cache, key, headers)
 
-    async def _blob(
-        self, request: web.BaseRequest, blobs: Blobs, blob: bytes, headers: Mapping[str, str]
+    async def _serve_blob(
+        self, request: web.BaseRequest, blobs: BlobStore, blob: bytes, headers: Mapping[str, str]
     ) -> web.StreamResponse:
-        size, tag = await blobs.size(blob), f'"{blob.hex()[:32]}"'
-        return await self._send(request, size, tag, partial(blobs.read, blob), headers)
+        size, etag = await blobs.size(blob), f'"{blob.hex()[:32]}"'
+        return await self._send(request, size, etag, partial(blobs.read, blob), headers)
 
     async def _send(
         self,
         request: web.BaseRequest,
         size: int | None,
-        tag: str,
+        etag: str,
         read: Callable[[int, int], AsyncIterator[bytes]],
         headers: Mapping[str, str],
     ) -> web.StreamResponse:
         """Return a file or the requested range of it, or 304 if the client has it already."""
         if size is None:
-            raise Refused(ROUTE_NOT_FOUND)
-        headers = {**GUARDED, **headers, "ETag": tag}
-        if _is_cached(request, tag):
+            raise ApiError(ROUTE_NOT_FOUND)
+        headers = {**SECURITY_HEADERS, **headers, "ETag": etag}
+        if _is_cached(request, etag):
             return web.Response(status=304, headers=headers)
-        span = requested_range(request, tag, size)
+        span = requested_range(request, etag, size)
         if span is None:
             headers["Content-Range"] = f"bytes */{size}"
             return web.Response(status=416, headers=headers)
@@ -292,64 +318,71 @@ class Files:
         if request.method == "HEAD":
             await response.prepare(request)
             return response
-        pieces = read(start, end)
+        chunks = read(start, end)
         try:
             # Read before sending the headers: a blob that was just deleted gives 404.
-            first = await anext(pieces, b"")
-        except NoBlob:
-            raise Refused(ROUTE_NOT_FOUND) from None
+            first = await anext(chunks, b"")
+        except BlobNotFoundError:
+            raise ApiError(ROUTE_NOT_FOUND) from None
         await response.prepare(request)
         await response.write(first)
         try:
-            async for piece in pieces:
-                await response.write(piece)
-        except (NoBlob, StorageFull) as error:
+            async for chunk in chunks:
+                await response.write(chunk)
+        except (BlobNotFoundError, StorageFullError) as error:
             # Only a closed connection tells the client that the file is not complete.
             raise ConnectionResetError("The file cannot be read to its end.") from error
         await response.write_eof()
         return response
 
 
-def png_reply(picture: Png, more: Mapping[str, str]) -> web.Response:
-    """Return a picture that an operation has drawn, with `more` headers."""
-    headers = {**GUARDED, "Accept-Ranges": "none", "Cache-Control": "public, max-age=60", **more}
-    return web.Response(body=picture.data, content_type="image/png", headers=headers)
+def png_response(image: PngImage, extra_headers: Mapping[str, str]) -> web.Response:
+    """Return an image that an operation has drawn, with `extra_headers` headers."""
+    headers = {
+        **SECURITY_HEADERS,
+        "Accept-Ranges": "none",
+        "Cache-Control": "public, max-age=60",
+        **extra_headers,
+    }
+    return web.Response(body=image.data, content_type="image/png", headers=headers)
 
 
-def _wanted_variant(query: Mapping[str, str]) -> tuple[ImageType | None, int | None, bool] | None:
+def _requested_variant(
+    query: Mapping[str, str],
+) -> tuple[OutputImageType | None, int | None, bool] | None:
     """Return the requested format, size and animation of an attachment; None for the original."""
-    sides = [side for name in ("width", "height") if (side := _size(query.get(name)))]
+    sides = [side for name in ("width", "height") if (side := _parse_size(query.get(name)))]
     type = _TYPES.get(query.get("format", ""))
     if not sides and type is None:
         return None
-    moving = type in (None, "gif") or query.get("animated", "").lower() in ("true", "1")
-    return type, max(sides, default=None), moving
+    animated = type in (None, "gif") or query.get("animated", "").lower() in ("true", "1")
+    return type, max(sides, default=None), animated
 
 
-def _size(asked: str | None) -> int | None:
+def _parse_size(text: str | None) -> int | None:
     """Return the next power of two for a requested size, or None if there is no valid size."""
-    if asked is None or not asked.isascii() or not asked.isdecimal() or len(asked) > 5:
+    if text is None or not text.isascii() or not text.isdecimal() or len(text) > 5:
         return None
-    wanted = min(max(int(asked), LEAST_SIZE), MOST_SIZE)
-    return 1 << (wanted - 1).bit_length()
+    requested = min(max(int(text), MIN_SIZE), MAX_SIZE)
+    return 1 << (requested - 1).bit_length()
 
 
-def _is_cached(request: web.BaseRequest, tag: str) -> bool:
+def _is_cached(request: web.BaseRequest, etag: str) -> bool:
     """Return whether the client already has this version."""
-    known = request.headers.get("If-None-Match", "")
-    return any(each.strip().removeprefix("W/") in ("*", tag) for each in known.split(","))
+    client_etags = request.headers.get("If-None-Match", "")
+    return any(each.strip().removeprefix("W/") in ("*", etag) for each in client_etags.split(","))
 
 
-def requested_range(request: web.BaseRequest, tag: str, size: int) -> tuple[int, int] | None:
+def requested_range(request: web.BaseRequest, etag: str, size: int) -> tuple[int, int] | None:
     """Return start and end of the requested range (RFC 9110, section 14), else the whole file.
 
     The result is None if the range begins behind the end. Several ranges, or a range of an old
     version, give the whole file.
     """
-    found = _RANGE.match(request.headers.get("Range", "").strip())
-    if found is None or request.headers.get("If-Range", tag).strip() != tag:
+    match = _RANGE.match(request.headers.get("Range", "").strip())
+    if match is None or request.headers.get("If-Range", etag).strip() != etag:
         return 0, size
-    first, last = found[1], found[2]
+    first, last = match[1], match[2]
     if not first:
         if not last:
             return 0, size

@@ -10,20 +10,19 @@ from msgspec.structs import fields
 
 import hearth.actions.all  # noqa: F401  # pyright: ignore[reportUnusedImport]
 from hearth import __version__
-from hearth.core.deferred import ROWS as DEFERRED
-from hearth.core.deferred import Deferred
-from hearth.core.errors import ROWS
-from hearth.core.events.base import ALWAYS, EVENTS, Intent
-from hearth.core.models.search import FoundObject
-from hearth.core.operations import OPERATIONS, File, Operation, Png, RawBody
-from hearth.core.permissions import names
+from hearth.core.errors import ERRORS
+from hearth.core.events.base import EVENTS, NO_INTENT_REQUIRED, Intent
+from hearth.core.messages.search.models import SearchResultsObject
+from hearth.core.operations import OPERATIONS, FileDownload, Operation, PngImage, RawBody
+from hearth.core.permissions import permission_names
+from hearth.core.unsupported_params import UNSUPPORTED_PARAMS, UnsupportedParam
 from hearth.net.rest.oauth import TOKEN_ROUTES
-from hearth.net.rest.routes import is_text
-from hearth.net.rest.schemas import ID, Json, Schemas
+from hearth.net.rest.router import is_text_param
+from hearth.net.rest.schemas import ID_SCHEMA, Json, SchemaBuilder
 from hearth.net.rest.tags import TAGS, find_tag
-from hearth.world.scopes import AsBot, AsPerson, Open, Scope
+from hearth.runtime.scopes import BotScope, HumanScope, PublicScope, Scope
 
-ABOUT = """\
+DESCRIPTION = """\
 A chat server with version 10 of Discord's HTTP API and Gateway. Names, paths, fields and error
 codes are Discord's.
 
@@ -34,7 +33,7 @@ Unknown keys are ignored. Parameters that Hearth does not support yet are refuse
 Each reply has the caller's rate limit in its `X-RateLimit-*` headers. A caller can make 50 requests
 a second in total."""
 
-REASON: Json = {
+REASON_HEADER: Json = {
     "name": "X-Audit-Log-Reason",
     "in": "header",
     "description": "The reason, percent-encoded, for the guild's audit log.",
@@ -48,7 +47,7 @@ LIMIT_HEADERS: dict[str, tuple[str, str]] = {
     "X-RateLimit-Reset-After": ("number", "Seconds until the end of the window."),
     "X-RateLimit-Bucket": ("string", "Operations with the same bucket share a limit."),
 }
-WAIT_HEADERS: dict[str, tuple[str, str]] = {
+RETRY_HEADERS: dict[str, tuple[str, str]] = {
     "Retry-After": ("integer", "Seconds to wait."),
     "X-RateLimit-Scope": (
         "string",
@@ -56,7 +55,7 @@ WAIT_HEADERS: dict[str, tuple[str, str]] = {
     ),
     "X-RateLimit-Global": ("string", "Present if the limit is the total of all operations."),
 }
-REFUSALS: dict[int, tuple[str, str]] = {
+ERROR_RESPONSES: dict[int, tuple[str, str]] = {
     202: ("NotReady", "Messages are still being indexed. Try again after `retry_after` seconds."),
     400: (
         "Refused",
@@ -71,30 +70,32 @@ REFUSALS: dict[int, tuple[str, str]] = {
 }
 
 
-def caller(operation: Operation) -> str:
+def describe_callers(operation: Operation) -> str:
     """Return who can call an operation, from the docstring of its scope."""
-    said = " ".join((operation.scope.__doc__ or "").split()).removeprefix("For ")
-    said = re.split(r"[.;]|, and for the server itself", said)[0]
-    return re.sub(r" `\w+`", "", said)
+    description = " ".join((operation.scope.__doc__ or "").split()).removeprefix("For ")
+    description = re.split(r"[.;]|, and for the server itself", description)[0]
+    return re.sub(r" `\w+`", "", description)
 
 
-def document() -> Json:
+def build_document() -> Json:
     """Return the whole OpenAPI document."""
-    operations = [each for each in OPERATIONS.values() if each.path]
+    operations = [operation for operation in OPERATIONS.values() if operation.path]
     operations.sort(key=lambda operation: (operation.path, operation.method))
-    schemas = Schemas()
+    schemas = SchemaBuilder()
     paths: dict[str, Json] = {}
-    for each in operations:
-        paths.setdefault(each.path, {})[each.method.lower()] = _operation(each, schemas)
-    for row in DEFERRED:
-        _say_waits(schemas, row)
+    for operation in operations:
+        paths.setdefault(operation.path, {})[operation.method.lower()] = _operation(
+            operation, schemas
+        )
+    for row in UNSUPPORTED_PARAMS:
+        _mark_unsupported(schemas, row)
     return {
         "openapi": "3.1.1",
         "info": {
             "title": "Hearth",
             "version": __version__,
             "summary": "A chat server that speaks Discord's HTTP API and Gateway.",
-            "description": ABOUT,
+            "description": DESCRIPTION,
             "license": {"name": "Apache 2.0", "identifier": "Apache-2.0"},
         },
         "jsonSchemaDialect": "https://spec.openapis.org/oas/3.1/dialect/base",
@@ -102,12 +103,12 @@ def document() -> Json:
         "tags": [{"name": tag.name, "description": tag.description} for tag in TAGS],
         "paths": paths,
         "components": {
-            "schemas": dict(sorted((schemas.named | _errors()).items())),
-            "responses": _refusals(),
-            "parameters": {"Reason": REASON},
+            "schemas": dict(sorted((schemas.named | _error_schemas()).items())),
+            "responses": _error_responses(),
+            "parameters": {"Reason": REASON_HEADER},
             "headers": {
-                name: {"description": said, "schema": {"type": kind}}
-                for name, (kind, said) in (LIMIT_HEADERS | WAIT_HEADERS).items()
+                name: {"description": description, "schema": {"type": kind}}
+                for name, (kind, description) in (LIMIT_HEADERS | RETRY_HEADERS).items()
             },
             "securitySchemes": {
                 "Person": {
@@ -129,72 +130,72 @@ def document() -> Json:
     }
 
 
-def _say_waits(schemas: Schemas, row: Deferred) -> None:
+def _mark_unsupported(schemas: SchemaBuilder, row: UnsupportedParam) -> None:
     """Add to a parameter's description that Hearth does not support it yet."""
-    name = schemas.form(OPERATIONS[row.operation].body)["$ref"].rpartition("/")[2]
+    name = schemas.request_schema(OPERATIONS[row.operation].body)["$ref"].rpartition("/")[2]
     field = schemas.named[name]["properties"].get(row.parameter.partition(".")[0])
     if field is not None:
-        some = "Partly not" if row.values or row.bits or "." in row.parameter else "Not"
-        said = f"{some} supported yet: {row.why}."
-        if said not in field.get("description", ""):
-            field["description"] = f"{field.get('description', '')} {said}".strip()
+        prefix = "Partly not" if row.values or row.bits or "." in row.parameter else "Not"
+        description = f"{prefix} supported yet: {row.why}."
+        if description not in field.get("description", ""):
+            field["description"] = f"{field.get('description', '')} {description}".strip()
 
 
-def _operation(operation: Operation, schemas: Schemas) -> Json:
+def _operation(operation: Operation, schemas: SchemaBuilder) -> Json:
     """Return the description of one operation."""
-    said = cleandoc(operation.verb.__doc__ or "").partition("\n")[2].strip()
+    description = cleandoc(operation.handler.__doc__ or "").partition("\n")[2].strip()
     scope: type[Scope] = operation.scope
-    shown: Json = {
+    spec: Json = {
         "operationId": operation.name,
         "tags": [find_tag(operation.path).name],
         "summary": operation.summary,
-        "description": "\n\n".join(part for part in (said, _conditions(operation)) if part),
-        "parameters": [*_in_path(operation), *_in_query(operation, schemas)],
+        "description": "\n\n".join(part for part in (description, _conditions(operation)) if part),
+        "parameters": [*_path_parameters(operation), *_query_parameters(operation, schemas)],
         "responses": _responses(operation, schemas),
         "security": _security(scope),
-        "x-permissions": list(names(operation.needs)),
+        "x-permissions": list(permission_names(operation.needs)),
         "x-rate-limit": {"calls": operation.rate.limit, "seconds": operation.rate.per},
     }
-    if operation.commits and scope.holds_guild:
-        shown["parameters"].append({"$ref": "#/components/parameters/Reason"})
+    if operation.commits and scope.has_snapshot:
+        spec["parameters"].append({"$ref": "#/components/parameters/Reason"})
     if operation.body is not None:
-        schema = schemas.form(operation.body)
+        schema = schemas.request_schema(operation.body)
         named = schemas.named.get(schema.get("$ref", "").rpartition("/")[2], {})
         content: dict[str, object] = {"application/json": {"schema": schema}}
         if operation.body in RawBody.__subclasses__():
             content["application/octet-stream"] = {}
         required = not named or bool(named["required"])
-        shown["requestBody"] = {"required": required, "content": content}
-    return shown
+        spec["requestBody"] = {"required": required, "content": content}
+    return spec
 
 
 def _conditions(operation: Operation) -> str:
     """Return a sentence that says who can call an operation."""
-    said = f"For {caller(operation)}"
-    needs = ", ".join(f"`{name}`" for name in names(operation.needs))
+    description = f"For {describe_callers(operation)}"
+    needs = ", ".join(f"`{name}`" for name in permission_names(operation.needs))
     if needs:
-        said += f"; needs {needs}"
-    return f"{said}. {operation.rate.limit} requests in {operation.rate.per:g} s."
+        description += f"; needs {needs}"
+    return f"{description}. {operation.rate.limit} requests in {operation.rate.per:g} s."
 
 
 def _security(scope: type[Scope]) -> list[dict[str, list[str]]]:
     bot: dict[str, list[str]] = {"Bot": []}
-    person: dict[str, list[str]] = {"Person": []}
-    if issubclass(scope, Open):
+    user: dict[str, list[str]] = {"Person": []}
+    if issubclass(scope, PublicScope):
         return [{}]
-    if issubclass(scope, AsBot):
+    if issubclass(scope, BotScope):
         return [bot]
-    return [person] if issubclass(scope, AsPerson) else [bot, person]
+    return [user] if issubclass(scope, HumanScope) else [bot, user]
 
 
-def _in_path(operation: Operation) -> Iterator[Json]:
+def _path_parameters(operation: Operation) -> Iterator[Json]:
     for name in re.findall(r"{(\w+)}", operation.path):
-        text = is_text(operation, name)
-        schema: Json = {"type": "string", "minLength": 1} if text else ID
+        text = is_text_param(operation, name)
+        schema: Json = {"type": "string", "minLength": 1} if text else ID_SCHEMA
         yield {"name": name, "in": "path", "required": True, "schema": schema}
 
 
-def _in_query(operation: Operation, schemas: Schemas) -> Iterator[Json]:
+def _query_parameters(operation: Operation, schemas: SchemaBuilder) -> Iterator[Json]:
     if operation.query is None:
         return
     required = {field.encode_name for field in fields(operation.query) if field.required}
@@ -211,61 +212,66 @@ def _headers(names: Iterable[str]) -> Json:
     return {name: {"$ref": f"#/components/headers/{name}"} for name in names}
 
 
-def _responses(operation: Operation, schemas: Schemas) -> Json:
-    good: Json = {"description": "Success.", "headers": _headers(LIMIT_HEADERS)}
-    if operation.returns is File:
-        good["content"] = {"application/octet-stream": {}}
-    elif operation.returns is Png:
-        good["content"] = {"image/png": {}}
+def _responses(operation: Operation, schemas: SchemaBuilder) -> Json:
+    success: Json = {"description": "Success.", "headers": _headers(LIMIT_HEADERS)}
+    if operation.returns is FileDownload:
+        success["content"] = {"application/octet-stream": {}}
+    elif operation.returns is PngImage:
+        success["content"] = {"image/png": {}}
     elif operation.returns is str:
-        good["content"] = {operation.text_type: {}}
+        success["content"] = {operation.text_type: {}}
     elif operation.returns is not NoneType:
-        schema = schemas.reply(operation.reply)
-        good |= {"description": "The reply.", "content": {"application/json": {"schema": schema}}}
+        schema = schemas.response_schema(operation.response_type)
+        success |= {
+            "description": "The reply.",
+            "content": {"application/json": {"schema": schema}},
+        }
     possible = {400, 403, 404, 429, 503}
     own_secret = operation.scope.token_in_path or operation.name in TOKEN_ROUTES
-    if own_secret or not issubclass(operation.scope, Open):
+    if own_secret or not issubclass(operation.scope, PublicScope):
         possible.add(401)
     if operation.body is not None:
         possible.add(413)
-    if operation.returns is FoundObject:
+    if operation.returns is SearchResultsObject:
         possible.add(202)
-    answers = {str(operation.status): good}
+    responses = {str(operation.status): success}
     if operation.creates:
-        answers["201"] = good | {"description": "The new object."}
-    if operation.reply is not operation.returns:
-        answers["204"] = {
+        responses["201"] = success | {"description": "The new object."}
+    if operation.response_type is not operation.returns:
+        responses["204"] = {
             "description": "There is no such object.",
             "headers": _headers(LIMIT_HEADERS),
         }
-    return answers | {
-        str(status): {"$ref": f"#/components/responses/{REFUSALS[status][0]}"}
+    return responses | {
+        str(status): {"$ref": f"#/components/responses/{ERROR_RESPONSES[status][0]}"}
         for status in sorted(possible)
     }
 
 
-_FORMS = {202: "NotReady", 429: "Wait"}
+_ERROR_SCHEMAS = {202: "NotReady", 429: "Wait"}
 """The schemas of errors with further keys."""
 
 
-def _refusals() -> Json:
+def _error_responses() -> Json:
     return {
         name: {
-            "description": said,
-            "headers": _headers([*WAIT_HEADERS, *LIMIT_HEADERS] if status == 429 else []),
+            "description": description,
+            "headers": _headers([*RETRY_HEADERS, *LIMIT_HEADERS] if status == 429 else []),
             "content": {
                 "application/json": {
-                    "schema": {"$ref": f"#/components/schemas/{_FORMS.get(status, 'Error')}"}
+                    "schema": {
+                        "$ref": f"#/components/schemas/{_ERROR_SCHEMAS.get(status, 'Error')}"
+                    }
                 }
             },
         }
-        for status, (name, said) in REFUSALS.items()
+        for status, (name, description) in ERROR_RESPONSES.items()
     }
 
 
-def _errors() -> Json:
+def _error_schemas() -> Json:
     """Return the schemas of errors."""
-    codes = sorted({row.code for row in ROWS.values()})
+    codes = sorted({row.code for row in ERRORS.values()})
     common: Json = {
         "message": {"type": "string"},
         "code": {"enum": codes, "description": "0 where HTTP's status says it all."},
@@ -331,9 +337,9 @@ def _events() -> list[Json]:
     return [
         {
             "name": name,
-            "intent": None if kind.intent == ALWAYS else Intent(kind.intent).name,
+            "intent": None if kind.intent == NO_INTENT_REQUIRED else Intent(kind.intent).name,
             "audience": kind.to,
-            "permissions": list(names(kind.needs)),
+            "permissions": list(permission_names(kind.needs)),
             "summary": (kind.__doc__ or "").strip(),
         }
         for name, kind in sorted(EVENTS.items())
@@ -342,8 +348,8 @@ def _events() -> list[Json]:
 
 def _commands() -> list[Json]:
     """Return the gateway's commands."""
-    commands = [each for each in OPERATIONS.values() if each.op is not None]
+    commands = [operation for operation in OPERATIONS.values() if operation.op is not None]
     return [
-        {"op": each.op, "name": each.name, "summary": each.summary}
-        for each in sorted(commands, key=lambda each: cast("int", each.op))
+        {"op": command.op, "name": command.name, "summary": command.summary}
+        for command in sorted(commands, key=lambda each: cast("int", each.op))
     ]

@@ -5,7 +5,7 @@ import re
 
 from aiohttp import web
 
-from hearth.net.rest.trust import Trust
+from hearth.net.rest.trust_page import TrustPage
 
 PREFIX = "/qr/"
 
@@ -18,20 +18,22 @@ _HEADERS = {
 }
 
 
-def answer(path: str, origin: str, trust: Trust) -> web.Response | None:
-    """Return the picture at a path, or None. It does not tell whether an invite exists."""
+def respond(path: str, origin: str, trust: TrustPage) -> web.Response | None:
+    """Return the image at a path, or None. It does not tell whether an invite exists."""
     if invite := _INVITE.fullmatch(path):
         # At home, a new device must first learn to trust the server.
         link = (
-            f"{trust.url}#invite={invite[1]}" if trust.offered else f"{origin}/invite/{invite[1]}"
+            f"{trust.url}#invite={invite[1]}"
+            if trust.is_enabled
+            else f"{origin}/invite/{invite[1]}"
         )
-    elif path == f"{PREFIX}trust.svg" and trust.offered:
+    elif path == f"{PREFIX}trust.svg" and trust.is_enabled:
         link = trust.url
     else:
         return None
     import segno
 
-    picture = io.BytesIO()
+    image = io.BytesIO()
     # Everyone can ask, and the search for the best mask would take most of the time.
-    segno.make_qr(link, error="m", mask=2).save(picture, kind="svg", omitsize=True, light="#fff")
-    return web.Response(body=picture.getvalue(), content_type="image/svg+xml", headers=_HEADERS)
+    segno.make_qr(link, error="m", mask=2).save(image, kind="svg", omitsize=True, light="#fff")
+    return web.Response(body=image.getvalue(), content_type="image/svg+xml", headers=_HEADERS)

@@ -6,28 +6,28 @@ from html import escape
 from pathlib import Path
 from typing import Any
 
-from hearth.core.errors import ROWS
-from hearth.core.wire import encode
-from hearth.net.rest.openapi import document
+from hearth.core.errors import ERRORS
+from hearth.core.serialization import encode
+from hearth.net.rest.cached_documents import CachedDocument, page_headers
+from hearth.net.rest.openapi import build_document
 from hearth.net.rest.schemas import Json
-from hearth.net.rest.unchanging import Unchanging, page_headers
 
-DOCUMENTS = frozenset({"/openapi.json", "/docs"})
+DOCUMENT_PATHS = frozenset({"/openapi.json", "/docs"})
 """The paths below /api with the documents that this file creates."""
 
-SKELETON = Path(__file__).parent / "reference.html"
+TEMPLATE = Path(__file__).parent / "reference.html"
 
 
 @cache
-def unchanging(path: str) -> Unchanging:
+def cached_document(path: str) -> CachedDocument:
     """Return one of DOCUMENTS. It is created at the first request."""
     if path == "/openapi.json":
-        return Unchanging(encode(document()), "application/json")
-    body = page(document()).encode()
-    return Unchanging(body, "text/html; charset=utf-8", page_headers(body))
+        return CachedDocument(encode(build_document()), "application/json")
+    body = render_page(build_document()).encode()
+    return CachedDocument(body, "text/html; charset=utf-8", page_headers(body))
 
 
-def page(document: Json) -> str:
+def render_page(document: Json) -> str:
     """Return the whole page."""
     operations = [
         {"method": method, "path": path, **operation}
@@ -40,12 +40,12 @@ def page(document: Json) -> str:
     for tag in document["tags"]:
         name = tag["name"]
         anchor = "tag-" + name.lower().replace(" ", "-")
-        own = [each for each in operations if name in each["tags"]]
-        menu.append(_menu(anchor, name, [(each["operationId"], each) for each in own]))
-        shown = "".join(_operation(each, schemas) for each in own)
+        tagged = [operation for operation in operations if name in operation["tags"]]
+        menu.append(_menu(anchor, name, [(each["operationId"], each) for each in tagged]))
+        html = "".join(_operation(each, schemas) for each in tagged)
         parts.append(
             f'<section id="{anchor}"><h2>{escape(name)}</h2>'
-            f"<p>{_inline(tag['description'])}</p>{shown}</section>"
+            f"<p>{_inline(tag['description'])}</p>{html}</section>"
         )
     parts += [
         _gateway(document),
@@ -55,9 +55,9 @@ def page(document: Json) -> str:
         + "</section>",
     ]
     links = "".join(f'<a href="#{name}">{name}</a>' for name in ("gateway", "errors", "schemas"))
-    skeleton = SKELETON.read_text()
+    template = TEMPLATE.read_text()
     return (
-        skeleton.replace("<!-- version -->", escape(document["info"]["version"]))
+        template.replace("<!-- version -->", escape(document["info"]["version"]))
         .replace("<!-- menu -->", "".join(menu) + f'<div class="more">{links}</div>')
         .replace("<!-- content -->", "".join(parts))
     )
@@ -65,7 +65,7 @@ def page(document: Json) -> str:
 
 def _text(info: Json) -> str:
     paragraphs = info["description"].split("\n\n")
-    return "".join(f"<p>{_inline(each)}</p>" for each in paragraphs)
+    return "".join(f"<p>{_inline(paragraph)}</p>" for paragraph in paragraphs)
 
 
 def _inline(text: str) -> str:
@@ -73,16 +73,16 @@ def _inline(text: str) -> str:
     return re.sub(r"`([^`]+)`", r"<code>\1</code>", escape(text, quote=False))
 
 
-def _menu(anchor: str, name: str, own: list[tuple[str, Json]]) -> str:
+def _menu(anchor: str, name: str, tagged: list[tuple[str, Json]]) -> str:
     items = "".join(
         f'<li><a href="#{ident}" title="{escape(each["path"])}">'
-        f'<b class="{each["method"]}">{each["method"]}</b>{_broken(ident)}</a></li>'
-        for ident, each in own
+        f'<b class="{each["method"]}">{each["method"]}</b>{_with_word_breaks(ident)}</a></li>'
+        for ident, each in tagged
     )
     return f'<nav><a class="tag" href="#{anchor}">{escape(name)}</a><ul>{items}</ul></nav>'
 
 
-def _broken(name: str) -> str:
+def _with_word_breaks(name: str) -> str:
     """Return a name that can break after each underscore."""
     return escape(name).replace("_", "_<wbr>")
 
@@ -98,27 +98,37 @@ def _operation(operation: Json, schemas: Json) -> str:
     *details, _ = [part for part in operation["description"].split("\n\n") if part]
     parts = [
         f'<h3><a href="#{name}"><b class="{method}">{method}</b> <span>{path}</span></a></h3>',
-        f'<p class="name">{_broken(name)}</p>',
+        f'<p class="name">{_with_word_breaks(name)}</p>',
         f"<p>{_inline(operation['summary'])}</p>",
-        *(f"<p>{_inline(each)}</p>" for each in details),
+        *(f"<p>{_inline(detail)}</p>" for detail in details),
         '<p class="chips">' + "".join(f"<span>{chip}</span>" for chip in chips) + "</p>",
     ]
     rows = [
-        _row(each["name"], each["schema"], each.get("required", False), each["in"])
-        for each in operation["parameters"]
-        if "name" in each
+        _row(
+            parameter["name"],
+            parameter["schema"],
+            parameter.get("required", False),
+            parameter["in"],
+        )
+        for parameter in operation["parameters"]
+        if "name" in parameter
     ]
     if rows:
         parts.append(_table("Parameters", rows))
     body = operation.get("requestBody")
     if body:
         schema = body["content"]["application/json"]["schema"]
-        parts.append(_keys(f"Body: {_kind(schema)}", schemas, schema) or f"<p>{_kind(schema)}</p>")
+        parts.append(
+            _properties_table(f"Body: {_describe_type(schema)}", schemas, schema)
+            or f"<p>{_describe_type(schema)}</p>"
+        )
     for status, response in operation["responses"].items():
         if status.startswith("2"):
             content = response.get("content", {})
-            shown = [_kind(each.get("schema", {})) for each in content.values()] or ["no body"]
-            parts.append(f"<p>Reply {status}: {', '.join(shown)}</p>")
+            html = [_describe_type(each.get("schema", {})) for each in content.values()] or [
+                "no body"
+            ]
+            parts.append(f"<p>Reply {status}: {', '.join(html)}</p>")
     return f'<article id="{name}">{"".join(parts)}</article>'
 
 
@@ -132,14 +142,14 @@ def _table(caption: str, rows: list[str]) -> str:
 def _row(name: str, schema: Json, required: bool, where: str = "") -> str:
     note = "" if where in ("", "query") else f" <small>{where}</small>"
     star = ' <small class="must">required</small>' if required and where != "path" else ""
-    said = _inline(schema.get("description", ""))
+    description = _inline(schema.get("description", ""))
     return (
-        f"<tr><th><code>{_broken(name)}</code>{note}{star}</th>"
-        f"<td>{_kind(schema)}</td><td>{said}</td></tr>"
+        f"<tr><th><code>{_with_word_breaks(name)}</code>{note}{star}</th>"
+        f"<td>{_describe_type(schema)}</td><td>{description}</td></tr>"
     )
 
 
-def _keys(caption: str, schemas: Json, schema: Json) -> str:
+def _properties_table(caption: str, schemas: Json, schema: Json) -> str:
     """Return the table of an object's keys, or nothing if it has none."""
     schema = schemas.get(schema.get("$ref", "").rpartition("/")[2], schema)
     required = schema.get("required", ())
@@ -148,28 +158,30 @@ def _keys(caption: str, schemas: Json, schema: Json) -> str:
 
 
 def _schema(name: str, schema: Json, schemas: Json) -> str:
-    said = "".join(f"<p>{_inline(p)}</p>" for p in schema.get("description", "").split("\n\n"))
-    shown = _keys("Keys", schemas, schema) or f"<p>{_kind(schema)}</p>"
+    description = "".join(
+        f"<p>{_inline(p)}</p>" for p in schema.get("description", "").split("\n\n")
+    )
+    html = _properties_table("Keys", schemas, schema) or f"<p>{_describe_type(schema)}</p>"
     link = f'<a href="#schema-{name}">{escape(name)}</a>'
-    return f'<article id="schema-{name}"><h3>{link}</h3>{said}{shown}</article>'
+    return f'<article id="schema-{name}"><h3>{link}</h3>{description}{html}</article>'
 
 
-def _kind(schema: Json) -> str:
+def _describe_type(schema: Json) -> str:
     """Return a schema in words."""
     if "$ref" in schema:
         name = schema["$ref"].rpartition("/")[2]
         return f'<a href="#schema-{name}">{name}</a>'
     if "anyOf" in schema:
-        return " or ".join(_kind(each) for each in schema["anyOf"])
+        return " or ".join(_describe_type(each) for each in schema["anyOf"])
     if "enum" in schema:
         values = ", ".join(f"<code>{escape(str(each))}</code>" for each in schema["enum"])
         return f"one of {values}"
     kinds: Any = schema.get("type", "any")
     named = kinds if isinstance(kinds, str) else " or ".join(kinds)
     if kinds == "array":
-        named = f"list of {_kind(schema['items'])}" if schema.get("items") else "list"
+        named = f"list of {_describe_type(schema['items'])}" if schema.get("items") else "list"
     elif isinstance(schema.get("additionalProperties"), dict):
-        named = f"object of {_kind(schema['additionalProperties'])}"
+        named = f"object of {_describe_type(schema['additionalProperties'])}"
     if schema.get("format") == "snowflake":
         named = "id"
     limits = "" if schema.get("format") == "snowflake" else _limits(schema)
@@ -181,12 +193,12 @@ def _kind(schema: Json) -> str:
 
 def _limits(schema: Json) -> str:
     """Return limits in words, such as `, 1 to 100 characters`."""
-    for least, most, unit in (
+    for min_key, max_key, unit in (
         ("minLength", "maxLength", " characters"),
         ("minItems", "maxItems", " items"),
         ("minimum", "maximum", ""),
     ):
-        low, high = schema.get(least), schema.get(most)
+        low, high = schema.get(min_key), schema.get(max_key)
         # A limit of 2^63 only comes from the size of integers, so it is left out.
         if high is not None and high < 1 << 53:
             return f", {low or 0} to {high}{unit}" if low is not None else f", up to {high}{unit}"
@@ -198,13 +210,13 @@ def _limits(schema: Json) -> str:
 def _gateway(document: Json) -> str:
     """Return the section on the gateway's commands and events."""
     commands = [
-        f"<tr><th>{each['op']}</th><td><code>{_broken(each['name'])}</code></td>"
+        f"<tr><th>{each['op']}</th><td><code>{_with_word_breaks(each['name'])}</code></td>"
         f"<td>{_inline(each['summary'])}</td></tr>"
         for each in document["x-gateway-commands"]
     ]
     events = [
-        f"<tr><th><code>{_broken(each['name'])}</code></th>"
-        f"<td>{_broken(each['intent'] or 'no intent')}</td>"
+        f"<tr><th><code>{_with_word_breaks(each['name'])}</code></th>"
+        f"<td>{_with_word_breaks(each['intent'] or 'no intent')}</td>"
         f"<td>{_inline(each['summary'])}</td></tr>"
         for each in document["x-gateway-events"]
     ]
@@ -221,7 +233,7 @@ def _errors() -> str:
     rows = [
         f"<tr><th>{row.code}</th><td>{row.status}</td>"
         f"<td>{escape(row.text)}<br><small>{_inline(row.remedy)}</small></td></tr>"
-        for row in sorted(ROWS.values(), key=lambda row: (row.code, row.status))
+        for row in sorted(ERRORS.values(), key=lambda row: (row.code, row.status))
     ]
     return (
         '<section id="errors"><h2>errors</h2><p>Each error has a <code>code</code>, a '

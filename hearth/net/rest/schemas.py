@@ -18,9 +18,9 @@ from hearth.core.wire_names import get_wire_name
 
 Json = dict[str, Any]
 
-ID: Json = {"type": "string", "pattern": "^[0-9]{1,20}$", "format": "snowflake"}
+ID_SCHEMA: Json = {"type": "string", "pattern": "^[0-9]{1,20}$", "format": "snowflake"}
 
-_PLAIN = {
+_PRIMITIVES = {
     str: "string",
     bool: "boolean",
     int: "integer",
@@ -30,7 +30,7 @@ _PLAIN = {
 }
 
 
-class Schemas:
+class SchemaBuilder:
     """Creates schemas on demand. `named` has the schemas of Structs."""
 
     def __init__(self) -> None:
@@ -38,11 +38,11 @@ class Schemas:
         self.structs: dict[str, type[Struct]] = {}
         self._forms: set[type[Struct]] = set()
 
-    def reply(self, kind: Any) -> Json:
+    def response_schema(self, kind: Any) -> Json:
         """Return the schema of a reply."""
         return self._schema(kind, form=False)
 
-    def form(self, kind: Any) -> Json:
+    def request_schema(self, kind: Any) -> Json:
         """Return the schema of a request. It also describes a Struct that is both request and
         reply.
         """
@@ -72,14 +72,16 @@ class Schemas:
             return {"type": "array", "items": self._union(items, form)}
         if origin is dict or kind is dict:
             _, value = get_args(kind) or (str, Any)
-            inside = self._schema(value, form)
-            return {"type": "object"} | ({"additionalProperties": inside} if inside else {})
+            value_schema = self._schema(value, form)
+            return {"type": "object"} | (
+                {"additionalProperties": value_schema} if value_schema else {}
+            )
         if isinstance(kind, type) and issubclass(kind, Struct):
             return self._struct(kind, form)
         if isinstance(kind, type) and issubclass(kind, Enum):
             return {"enum": [each.value for each in kind]}
-        if kind in _PLAIN:
-            return {"type": _PLAIN[kind]}
+        if kind in _PRIMITIVES:
+            return {"type": _PRIMITIVES[kind]}
         if kind in (Any, Raw, object):
             return {}
         raise TypeError(f"no schema for {kind!r}")
@@ -101,8 +103,8 @@ class Schemas:
                 self._forms.add(struct)
             schema: Json = self.named.setdefault(name, {})
             schema |= {"title": name, "type": "object"}
-            if (said := getdoc(struct)) is not None:
-                schema["description"] = cleandoc(said)
+            if (doc := getdoc(struct)) is not None:
+                schema["description"] = cleandoc(doc)
             schema["properties"] = self.properties(struct, form=form)
             schema["required"] = list(_required(struct, form))
             config = struct.__struct_config__
@@ -137,20 +139,20 @@ def _required(struct: type[Struct], form: bool) -> Iterator[str]:
 
 def _limits(meta: Meta, schema: Json) -> Json:
     """Return the limits of an annotation. Numbers that can be large may be strings."""
-    listed = schema.get("type") == "array"
+    is_array = schema.get("type") == "array"
     limits: Json = {
         "minimum": meta.ge,
         "maximum": meta.le,
         "exclusiveMinimum": meta.gt,
         "exclusiveMaximum": meta.lt,
         "pattern": meta.pattern,
-        "minItems" if listed else "minLength": meta.min_length,
-        "maxItems" if listed else "maxLength": meta.max_length,
+        "minItems" if is_array else "minLength": meta.min_length,
+        "maxItems" if is_array else "maxLength": meta.max_length,
         "description": meta.description,
     }
     found = {name: value for name, value in limits.items() if value is not None}
     if meta.le == MAX_ID:
-        found |= {"type": ["string", "integer"], "pattern": ID["pattern"]}
+        found |= {"type": ["string", "integer"], "pattern": ID_SCHEMA["pattern"]}
         if (meta.extra or {}).get("form") == "snowflake":
             found["format"] = "snowflake"
     return found | (meta.extra_json_schema or {})

@@ -10,25 +10,25 @@ from pathlib import Path
 
 from aiohttp import web
 
-from hearth.net.rest.unchanging import encodings
+from hearth.net.rest.cached_documents import accepted_encodings
 
 DIST = Path(__file__).resolve().parent.parent.parent / "web" / "dist"
 """The folder of the built client."""
 
-VIEWS = re.compile(
+CLIENT_ROUTES = re.compile(
     r"^/(?:$|(?:channels|claim|console|invite|move|reset|settings|friends|events|template|login/sso)(?:/|$)|(?:login|register|forgot|voice-check)$"
     r"|oauth2/authorize/?$"
     r"|(?:setup|trust|welcome|discover)$)"
 )
 """The paths of the client's views. All of them return its only page."""
 
-SHARE = "/share"
+SHARE_PATH = "/share"
 """Phones post here what other apps share. The client's service worker takes it.
 
 If a browser has lost the worker, the request reaches the server, which then opens the client.
 """
 
-_KINDS = {
+_CONTENT_TYPES = {
     ".html": "text/html; charset=utf-8",
     ".js": "text/javascript; charset=utf-8",
     ".css": "text/css; charset=utf-8",
@@ -41,7 +41,7 @@ _KINDS = {
     ".wasm": "application/wasm",
 }
 
-POLICY = "; ".join(
+CSP = "; ".join(
     (
         "default-src 'none'",
         # This allows WebAssembly in the client's own files, but no scripts from text. See decision
@@ -68,22 +68,22 @@ POLICY = "; ".join(
 _SCRIPT = re.compile(rb"<script>(.*?)</script>", re.DOTALL)
 
 
-WORKER = "/sw.js"
+SERVICE_WORKER_PATH = "/sw.js"
 
-WORKER_POLICY = POLICY.replace("connect-src 'self'", "connect-src 'self' http: https:")
-"""The service worker fetches pictures for pages, and follows redirects to a bucket.
+SERVICE_WORKER_CSP = CSP.replace("connect-src 'self'", "connect-src 'self' http: https:")
+"""The service worker fetches images for pages, and follows redirects to a bucket.
 
 Browsers keep its policy until its code changes, so the policy cannot name today's bucket. The
-policy of the page still decides which pictures it shows.
+policy of the page still decides which images it shows.
 """
 
 
-def policy_of(page: bytes, bucket: str | None = None) -> str:
+def csp_for(page: bytes, bucket: str | None = None) -> str:
     """Return the policy of a page, which also allows the scripts that stand in the page itself.
 
     `bucket` is the origin of the S3 server that clients use for files, if there is one.
     """
-    policy = POLICY
+    policy = CSP
     if bucket is not None:
         policy = re.sub(r"(img|media|connect)-src 'self'", lambda own: f"{own[0]} {bucket}", policy)
     hashes = [b64encode(sha256(script).digest()).decode() for script in _SCRIPT.findall(page)]
@@ -92,103 +92,114 @@ def policy_of(page: bytes, bucket: str | None = None) -> str:
     )
 
 
-_PAGE = {
+_PAGE_HEADERS = {
     "Cache-Control": "no-cache",
-    "Content-Security-Policy": POLICY,
+    "Content-Security-Policy": CSP,
     "Referrer-Policy": "no-referrer",
     "X-Content-Type-Options": "nosniff",
     "Cross-Origin-Opener-Policy": "same-origin",
     "Vary": "Accept-Encoding",
 }
 
-_MISSING = b"""<!doctype html><html lang="en"><meta charset="utf-8"><title>Hearth</title>
+_NOT_BUILT_PAGE = b"""<!doctype html><html lang="en"><meta charset="utf-8"><title>Hearth</title>
 <h1>Hearth is running</h1><p>Its web client was not built on this machine: <code>make setup</code> \
 builds it, where Node can be had from PyPI. The API and its <a href="/api/docs">description</a> \
 are here, and bots and other clients can connect.</p></html>
 """
 
 
-class File:
+class StaticFile:
     """One file in all available encodings, with its headers."""
 
     def __init__(self, path: Path, name: str, bucket: str | None = None) -> None:
-        self.forms: dict[str, bytes] = {"": path.read_bytes()}
+        self.bodies: dict[str, bytes] = {"": path.read_bytes()}
         for encoding, suffix in (("br", ".br"), ("gzip", ".gz")):
-            packed = path.with_name(path.name + suffix)
-            if packed.exists():
-                self.forms[encoding] = packed.read_bytes()
+            compressed = path.with_name(path.name + suffix)
+            if compressed.exists():
+                self.bodies[encoding] = compressed.read_bytes()
         if path.suffix == ".html" and bucket is not None:
             # An open page compares this with its own, to learn that its policy is outdated.
             mark = f'<meta name="bucket" content="{escape(bucket)}"></head>'.encode()
-            page = self.forms[""].replace(b"</head>", mark, 1)
-            self.forms = {"": page, "gzip": gzip.compress(page, mtime=0)}
-        self.etag = f'W/"{sha256(self.forms[""]).hexdigest()[:16]}"'
-        self.headers = {**_PAGE, "ETag": self.etag, "Content-Type": _KINDS[path.suffix]}
+            page = self.bodies[""].replace(b"</head>", mark, 1)
+            self.bodies = {"": page, "gzip": gzip.compress(page, mtime=0)}
+        self.etag = f'W/"{sha256(self.bodies[""]).hexdigest()[:16]}"'
+        self.headers = {
+            **_PAGE_HEADERS,
+            "ETag": self.etag,
+            "Content-Type": _CONTENT_TYPES[path.suffix],
+        }
         if path.suffix == ".html":
-            self.headers["Content-Security-Policy"] = policy_of(self.forms[""], bucket)
-        if name == WORKER:
-            self.headers["Content-Security-Policy"] = WORKER_POLICY
+            self.headers["Content-Security-Policy"] = csp_for(self.bodies[""], bucket)
+        if name == SERVICE_WORKER_PATH:
+            self.headers["Content-Security-Policy"] = SERVICE_WORKER_CSP
         if name.startswith("/assets/"):
             # The names of these files contain a hash of their content.
             self.headers["Cache-Control"] = "public, max-age=31536000, immutable"
-            if "gzip" in self.forms:
-                del self.forms[""]  # This saves 2 MB, and every browser accepts gzip.
+            if "gzip" in self.bodies:
+                del self.bodies[""]  # This saves 2 MB, and every browser accepts gzip.
 
-    def answer(self, headers: Mapping[str, str]) -> web.Response:
+    def respond(self, headers: Mapping[str, str]) -> web.Response:
         """Return the smallest encoding that the client accepts, or 304 if the client has it."""
-        known = [tag.strip() for tag in headers.get("If-None-Match", "").split(",")]
-        if "*" in known or self.etag in known or self.etag.removeprefix("W/") in known:
+        client_etags = [tag.strip() for tag in headers.get("If-None-Match", "").split(",")]
+        if (
+            "*" in client_etags
+            or self.etag in client_etags
+            or self.etag.removeprefix("W/") in client_etags
+        ):
             return web.Response(status=304, headers=self.headers)
-        taken = encodings(headers.get("Accept-Encoding", ""))
+        accepted = accepted_encodings(headers.get("Accept-Encoding", ""))
         for encoding in ("br", "gzip"):
-            if encoding in self.forms and encoding in taken:
+            if encoding in self.bodies and encoding in accepted:
                 coded = {**self.headers, "Content-Encoding": encoding}
-                return web.Response(body=self.forms[encoding], headers=coded)
-        plain = self.forms[""] if "" in self.forms else gzip.decompress(self.forms["gzip"])
+                return web.Response(body=self.bodies[encoding], headers=coded)
+        plain = self.bodies[""] if "" in self.bodies else gzip.decompress(self.bodies["gzip"])
         return web.Response(body=plain, headers=self.headers)
 
 
 def _paths(dist: Path) -> dict[str, Path]:
     """Return the files of a build by their paths in a URL, or nothing without a build."""
     found = sorted(dist.rglob("*")) if (dist / "index.html").exists() else []
-    files = (each for each in found if each.is_file() and each.suffix in _KINDS)
-    return {"/" + each.relative_to(dist).as_posix(): each for each in files}
+    files = (each for each in found if each.is_file() and each.suffix in _CONTENT_TYPES)
+    return {"/" + file.relative_to(dist).as_posix(): file for file in files}
 
 
-_assets: dict[Path, File] = {}
+_assets: dict[Path, StaticFile] = {}
 
 
-def read_assets() -> None:
+def preload_assets() -> None:
     """Read the files that depend on no setting, so that forks of this process share them."""
     paths = _paths(DIST).items()
-    _assets.update({path: File(path, name) for name, path in paths if name.startswith("/assets/")})
+    _assets.update(
+        {path: StaticFile(path, name) for name, path in paths if name.startswith("/assets/")}
+    )
 
 
-class Static:
+class StaticRoutes:
     """The files of the web client, read once. Without a build, a page says how to create one."""
 
     def __init__(self, dist: Path | None = DIST, bucket: str | None = None) -> None:
         paths = {} if dist is None else _paths(dist)
         self._files = {
-            name: _assets.get(path) or File(path, name, bucket) for name, path in paths.items()
+            name: _assets.get(path) or StaticFile(path, name, bucket)
+            for name, path in paths.items()
         }
 
     @property
-    def built(self) -> bool:
+    def is_built(self) -> bool:
         """Whether the client was built."""
         return bool(self._files)
 
-    def answer(self, path: str, headers: Mapping[str, str]) -> web.Response | None:
+    def respond(self, path: str, headers: Mapping[str, str]) -> web.Response | None:
         """Return the file at a path, or None if the client has none there."""
-        name = "/index.html" if VIEWS.match(path) else path
+        name = "/index.html" if CLIENT_ROUTES.match(path) else path
         found = self._files.get(name)
         if found is not None:
-            response = found.answer(headers)
+            response = found.respond(headers)
             if path.startswith("/oauth2/"):
                 # A dashboard that opens this page in a popup must still reach that window later.
                 response.headers["Cross-Origin-Opener-Policy"] = "unsafe-none"
             return response
         if name == "/index.html":
-            kind = {"Content-Type": _KINDS[".html"], "Cache-Control": "no-cache"}
-            return web.Response(body=_MISSING, headers={**_PAGE, **kind})
+            kind = {"Content-Type": _CONTENT_TYPES[".html"], "Cache-Control": "no-cache"}
+            return web.Response(body=_NOT_BUILT_PAGE, headers={**_PAGE_HEADERS, **kind})
         return None

@@ -1,6 +1,6 @@
-"""The page behind the link that ends mails about missed messages.
+"""The page behind the link that ends emails about missed messages.
 
-Mail programs open links in advance, so only the button ends them, or a POST of the mail program
+Email programs open links in advance, so only the button ends them, or a POST of the email program
 (RFC 8058). The page works without scripts and without a log-in.
 """
 
@@ -8,11 +8,11 @@ from http import HTTPStatus
 
 from aiohttp import web
 
-from hearth.actions.notifications.unsubscribing import subscriber, unsubscribe
-from hearth.core.errors import Refused
-from hearth.core.languages.choose import texts_in
-from hearth.world.languages import texts_for
-from hearth.world.world import World
+from hearth.actions.notifications.unsubscribe import parse_unsubscribe_code, unsubscribe
+from hearth.core.errors import ApiError
+from hearth.core.i18n.negotiation import get_translations
+from hearth.runtime.languages import texts_for
+from hearth.runtime.runtime import Runtime
 
 PREFIX = "/unsubscribe/"
 
@@ -34,22 +34,22 @@ _HEADERS = {
 }
 
 
-async def answer(world: World, request: web.BaseRequest) -> web.Response:
-    """Show the page, or end the mails if the request is a POST. Raises 429."""
+async def respond(runtime: Runtime, request: web.BaseRequest) -> web.Response:
+    """Show the page, or end the emails if the request is a POST. Raises 429."""
     code = request.path.removeprefix(PREFIX)
-    wanted = request.headers.get("Accept-Language", "")
-    texts, status, form = texts_in(wanted), HTTPStatus.OK, ""
+    accept_language = request.headers.get("Accept-Language", "")
+    texts, status, form = get_translations(accept_language), HTTPStatus.OK, ""
     try:
-        texts = await texts_for(world, subscriber(world, code), wanted)
+        texts = await texts_for(runtime, parse_unsubscribe_code(runtime, code), accept_language)
         words = texts.unsubscribe
         if request.method == "POST":
-            await unsubscribe(world, code)
+            await unsubscribe(runtime, code)
             title, body = words.done, words.done_text
         else:
             title, body = words.ask, words.ask_text
             form = f'<form method="post"><button>{words.stop}</button></form>'
-    except Refused as refused:
-        if refused.error.status == HTTPStatus.TOO_MANY_REQUESTS:
+    except ApiError as exc:
+        if exc.error.status == HTTPStatus.TOO_MANY_REQUESTS:
             raise
         words, status = texts.unsubscribe, HTTPStatus.NOT_FOUND
         title, body = words.invalid, words.invalid_text

@@ -1,1 +1,1 @@
-"""The voice gateway: clients connect to it for the signalling of voice and video."""
+"""The voice gateway: signaling for voice and video."""

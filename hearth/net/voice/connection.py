@@ -6,36 +6,36 @@ from collections.abc import Callable
 
 import msgspec
 
-from hearth.core.ports.voice import MODES
-from hearth.net.gateway.frames import Message
-from hearth.net.voice import conversation
-from hearth.net.voice.conversation import (
+from hearth.core.voice.ports import ENCRYPTION_MODES
+from hearth.net.gateway.websocket.frames import WebSocketMessage
+from hearth.net.voice import protocol
+from hearth.net.voice.gateway import VoiceGateway
+from hearth.net.voice.p2p_signals import P2pSignal
+from hearth.net.voice.participants import Participant
+from hearth.net.voice.protocol import (
     READY,
     RESUMED,
     SESSION_DESCRIPTION,
-    Beat,
-    Caller,
-    Close,
-    Identify,
-    Output,
-    Resume,
+    CloseVoice,
+    MediaSinkWants,
     SelectProtocol,
     Speaking,
-    UdpChoice,
-    Video,
-    Wants,
+    UdpProtocolData,
+    VideoUpdate,
+    VoiceAction,
+    VoiceClientInfo,
+    VoiceHeartbeat,
+    VoiceIdentify,
+    VoiceResume,
 )
-from hearth.net.voice.direct_messages import Word
-from hearth.net.voice.door import VoiceDoor
-from hearth.net.voice.seat import Seat
 from hearth.net.voice.sockets import VoiceSocket
 
 logger = logging.getLogger(__name__)
 
 _encode = msgspec.json.Encoder().encode
 
-Work = Identify | Resume | SelectProtocol
-Update = Speaking | Video | Wants | Word
+HandshakeStep = VoiceIdentify | VoiceResume | SelectProtocol
+VoiceUpdate = Speaking | VideoUpdate | MediaSinkWants | P2pSignal
 
 
 class VoiceConnection(VoiceSocket):
@@ -43,209 +43,217 @@ class VoiceConnection(VoiceSocket):
 
     def __init__(
         self,
-        door: VoiceDoor,
+        gateway: VoiceGateway,
         transport: asyncio.Transport,
-        caller: Caller,
-        left: Callable[[], None] = lambda: None,
+        client: VoiceClientInfo,
+        on_close: Callable[[], None] = lambda: None,
     ) -> None:
-        self.door = door
-        self.caller = caller
-        self.left = left
-        self.seat: Seat | None = None
-        door.lines.add(self)
-        super().__init__(transport, door.world.clock, door.scale)
-        if door.closing:
-            self.close(conversation.GOING_AWAY)
+        self.gateway = gateway
+        self.client = client
+        self.on_close = on_close
+        self.participant: Participant | None = None
+        gateway.connections.add(self)
+        super().__init__(transport, gateway.runtime.clock, gateway.scale)
+        if gateway.closing:
+            self.close(protocol.GOING_AWAY)
 
     # Events of the transport
 
-    def said(self, message: Message) -> None:
+    def on_message(self, message: WebSocketMessage) -> None:
         """Handle one complete message."""
         if not self._dismissed:
-            self._act(self.understand(message))
+            self._handle_output(self.parse(message))
 
     def connection_lost(self, exc: Exception | None) -> None:
         """Release the seat, so that the client can resume."""
         self._detach()
         super().connection_lost(exc)
-        self.door.lines.discard(self)
-        self.left()
+        self.gateway.connections.discard(self)
+        self.on_close()
 
     def close(self, code: int) -> None:
         """Close the socket. The client can resume its seat, if it still has one."""
         if not self.transport.is_closing():
             self._detach()
             # Work that fails because of the dismissal must not end the call with another code.
-            super().close(conversation.DISCONNECTED if self._dismissed else code)
+            super().close(protocol.DISCONNECTED if self._dismissed else code)
 
     def dismiss(self) -> None:
         """Leave the seat at once, and close the socket soon."""
         self._detach()
         super().dismiss()
 
-    def goodbye(self, code: int) -> None:
+    def on_close_frame(self, code: int) -> None:
         """Handle the client's close code. After 1000, 1001 and 4014 it cannot resume."""
-        seat = self.seat
+        participant = self.participant
         self._detach()
-        if seat is not None and seat.line is None and code in (1000, 1001, 4014):
-            self.door.hang_up(seat)
-        super().goodbye(code)
+        if (
+            participant is not None
+            and participant.connection is None
+            and code in (1000, 1001, 4014)
+        ):
+            self.gateway.hang_up(participant)
+        super().on_close_frame(code)
 
     def _detach(self) -> None:
-        seat, self.seat = self.seat, None
-        if seat is not None:
-            self.door.detach(seat, self)
+        participant, self.participant = self.participant, None
+        if participant is not None:
+            self.gateway.detach(participant, self)
 
-    def _act(self, output: Output | None) -> None:
+    def _handle_output(self, output: VoiceAction | None) -> None:
         if output is None:
             return
-        seat = self.seat
-        if isinstance(output, Beat):
-            if seat is not None and output.seq_ack is not None:
-                seat.sent.acknowledge(output.seq_ack)
+        participant = self.participant
+        if isinstance(output, VoiceHeartbeat):
+            if participant is not None and output.seq_ack is not None:
+                participant.replay.acknowledge(output.seq_ack)
             self.acknowledge(output)
-        elif isinstance(output, Close):
+        elif isinstance(output, CloseVoice):
             self.close(output.code)
-        elif isinstance(output, Work) or self._todo is not None:
+        elif isinstance(output, HandshakeStep) or self._queue is not None:
             # A slow link delivers messages in bursts. None may overtake the handshake.
-            self.do(output, self.door.world.tasks)
+            self.enqueue(output, self.gateway.runtime.tasks)
         else:
             self._update(output)
 
-    def _update(self, output: Update) -> None:
-        seat = self.seat
-        if seat is None:
-            self.close(conversation.NOT_AUTHENTICATED)
+    def _update(self, output: VoiceUpdate) -> None:
+        participant = self.participant
+        if participant is None:
+            self.close(protocol.NOT_AUTHENTICATED)
         elif isinstance(output, Speaking):
-            self.door.speak(seat, int(output.speaking))
-        elif isinstance(output, Video):
-            self.door.show(seat, {each.mid: each.type for each in output.streams if each.mid})
-        elif isinstance(output, Word):
-            self.door.direct.say(seat, output)
+            self.gateway.set_speaking(participant, int(output.speaking))
+        elif isinstance(output, VideoUpdate):
+            self.gateway.label_streams(
+                participant, {stream.mid: stream.type for stream in output.streams if stream.mid}
+            )
+        elif isinstance(output, P2pSignal):
+            self.gateway.p2p.handle_signal(participant, output)
         else:
-            seat.peer.want(output.others, output.wanted, output.pixels)
+            participant.peer.set_subscriptions(output.others, output.wanted, output.pixels)
 
     # Messages that take time
 
-    async def obey(self, wish: Work | Update) -> None:
+    async def process(self, request: HandshakeStep | VoiceUpdate) -> None:
         """Handle a step of the handshake, or a message that has waited for one."""
         if self._dismissed:
             return
-        if isinstance(wish, Identify):
-            await self._identify(wish)
-        elif isinstance(wish, Resume):
-            self._resume(wish)
-        elif isinstance(wish, SelectProtocol):
-            await self._select(wish)
+        if isinstance(request, VoiceIdentify):
+            await self._identify(request)
+        elif isinstance(request, VoiceResume):
+            self._resume(request)
+        elif isinstance(request, SelectProtocol):
+            await self._select_protocol(request)
         else:
-            self._update(wish)
+            self._update(request)
 
-    async def _identify(self, wish: Identify) -> None:
-        seat = await self.door.enter(wish)
+    async def _identify(self, request: VoiceIdentify) -> None:
+        participant = await self.gateway.join(request)
         if self.transport.is_closing():
             return  # The seat ends like any other that has lost its socket.
-        if seat is None:
-            self.close(conversation.AUTHENTICATION_FAILED)
+        if participant is None:
+            self.close(protocol.AUTHENTICATION_FAILED)
             return
-        self._occupy(seat)
-        media = self.door.media
+        self._attach(participant)
+        media = self.gateway.media
         assert media is not None
         try:
-            await media.expect(seat.peer, self.caller.ip)
+            await media.expect_bot(participant.peer, self.client.ip)
         except ValueError:
-            self.close(conversation.SESSION_INVALID)
-        if self.seat is not seat:
+            self.close(protocol.SESSION_INVALID)
+        if self.participant is not participant:
             return
         # Bots cannot use relays.
-        wall = self.door.world.wall_ms() / 1000
-        relays = self.door.turn.servers(wish.user_id, wall) if wish.video else []
+        wall = self.gateway.runtime.wall_ms() / 1000
+        relays = self.gateway.turn.servers(request.user_id, wall) if request.video else []
         self.write(
-            seat.sent.number(
+            participant.replay.append(
                 READY,
                 _encode(
                     {
-                        "ssrc": seat.peer.ssrc,
-                        "ip": self.caller.media_ip,
-                        "port": seat.peer.port,
-                        "modes": MODES,
+                        "ssrc": participant.peer.ssrc,
+                        "ip": self.client.media_ip,
+                        "port": participant.peer.port,
+                        "modes": ENCRYPTION_MODES,
                         # discordgo reads the interval here, not in HELLO.
-                        "heartbeat_interval": int(conversation.HEARTBEAT_S * 1000),
+                        "heartbeat_interval": int(protocol.HEARTBEAT_INTERVAL_S * 1000),
                         # Browsers then notice a node that hangs (decision 0120).
-                        "experiments": ["cluster"] if wish.video and self.door.node else [],
-                        "streams": wish.streams[:8] if wish.video else [],
+                        "experiments": ["cluster"] if request.video and self.gateway.node else [],
+                        "streams": request.streams[:8] if request.video else [],
                         "ice_servers": relays,
                     }
                 ),
             )
         )
 
-    def _occupy(self, seat: Seat) -> None:
-        if seat.line is not None and seat.line is not self:
-            old, seat.line = seat.line, None
-            old.close(conversation.SESSION_INVALID)
-        self.seat, seat.line = seat, self
-        seat.user_agent = self.caller.user_agent
+    def _attach(self, participant: Participant) -> None:
+        if participant.connection is not None and participant.connection is not self:
+            old, participant.connection = participant.connection, None
+            old.close(protocol.SESSION_INVALID)
+        self.participant, participant.connection = participant, self
+        participant.user_agent = self.client.user_agent
 
-    def _resume(self, wish: Resume) -> None:
+    def _resume(self, request: VoiceResume) -> None:
         if self.transport.is_closing():
             return  # A closed socket would hold the seat forever.
-        seat = self.door.resume(wish)
-        if seat is None:
-            self.close(conversation.SESSION_INVALID)
+        participant = self.gateway.resume(request)
+        if participant is None:
+            self.close(protocol.SESSION_INVALID)
             return
-        missed = seat.missed(wish.seq_ack) or []
-        self._occupy(seat)
+        missed = participant.missed(request.seq_ack) or []
+        self._attach(participant)
         for each in missed:
             self.write(each)
-        self.say(RESUMED, b"null")
+        self.send_control(RESUMED, b"null")
 
-    async def _select(self, wish: SelectProtocol) -> None:
-        seat, media = self.seat, self.door.media
-        if seat is None or media is None:
-            self.close(conversation.NOT_AUTHENTICATED)
-        elif wish.protocol == "udp" and isinstance(wish.data, UdpChoice):
+    async def _select_protocol(self, request: SelectProtocol) -> None:
+        participant, media = self.participant, self.gateway.media
+        if participant is None or media is None:
+            self.close(protocol.NOT_AUTHENTICATED)
+        elif request.protocol == "udp" and isinstance(request.data, UdpProtocolData):
             try:
-                key = await media.select(seat.peer, wish.data.mode)
+                key = await media.select_mode(participant.peer, request.data.mode)
             except ValueError:
-                self.close(conversation.UNKNOWN_MODE)
+                self.close(protocol.UNKNOWN_MODE)
                 return
-            if self.door.seats.get(seat.session_id) is not seat:
+            if self.gateway.participants.get(participant.session_id) is not participant:
                 return
             d = {
-                "mode": wish.data.mode,
+                "mode": request.data.mode,
                 "secret_key": list(key),
                 "audio_codec": "opus",
                 "video_codec": "VP8",
-                "media_session_id": seat.session_id,
+                "media_session_id": participant.session_id,
                 "dave_protocol_version": 0,
             }
             # Bots ask only once, so a resume must replay the key. Browsers repeat their offer.
-            seat.say(SESSION_DESCRIPTION, d)
-            self.door.introduce(seat)
-        elif wish.protocol == "webrtc" and (offer := wish.data or wish.sdp):
-            await self._answer(seat, str(offer), wish)
+            participant.send(SESSION_DESCRIPTION, d)
+            self.gateway.introduce(participant)
+        elif request.protocol == "webrtc" and (offer := request.data or request.sdp):
+            await self._answer_offer(participant, str(offer), request)
         else:
-            self.close(conversation.UNKNOWN_PROTOCOL)
+            self.close(protocol.UNKNOWN_PROTOCOL)
 
-    async def _answer(self, seat: Seat, offer: str, wish: SelectProtocol) -> None:
+    async def _answer_offer(
+        self, participant: Participant, offer: str, request: SelectProtocol
+    ) -> None:
         try:
-            sdp = await seat.peer.offer(offer)
+            sdp = await participant.peer.offer(offer)
         except ValueError as error:
-            logger.info("offer rejected user=%d reason=%s", seat.user_id, error)
-            self.close(conversation.BAD_REQUEST)
+            logger.info("offer rejected user=%d reason=%s", participant.user_id, error)
+            self.close(protocol.BAD_REQUEST)
             return
-        if self.seat is not seat:
+        if self.participant is not participant:
             return
-        first, seat.browser = not seat.browser, True
+        first, participant.is_browser = not participant.is_browser, True
         d = {
             "type": "answer",
-            "rev": wish.rev or 1,
+            "rev": request.rev or 1,
             "sdp": sdp,
             "audio_codec": "opus",
             "video_codec": "VP8",
-            "media_session_id": seat.session_id,
+            "media_session_id": participant.session_id,
             "dave_protocol_version": 0,
         }
-        self.say(SESSION_DESCRIPTION, _encode(d))
+        self.send_control(SESSION_DESCRIPTION, _encode(d))
         if first:
-            self.door.introduce(seat)
+            self.gateway.introduce(participant)

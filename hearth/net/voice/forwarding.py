@@ -9,151 +9,171 @@ from collections.abc import Awaitable, Callable
 from typing import cast
 
 from hearth.core.commits import Commit
-from hearth.core.models.voice import VoiceState
-from hearth.core.visibility import Views
-from hearth.core.voice_nodes import FIRST_S, VoiceNode
-from hearth.net.gateway.frames import CLOSE, TEXT, Message, close_frame, frame_bytes, frame_header
-from hearth.net.voice import conversation
-from hearth.net.voice.asking import ask
-from hearth.net.voice.conversation import Beat, Caller, Close, Identify, Resume
-from hearth.net.voice.sockets import STALLED_BYTES, VoiceSocket
-from hearth.net.workers.relay import head_of
-from hearth.world.home import Home
-from hearth.world.world import World
+from hearth.core.visibility import VisibilityIndex
+from hearth.core.voice.models import VoiceState
+from hearth.core.voice.placement import STARTUP_GRACE_S, VoiceNode
+from hearth.net.gateway.websocket.frames import (
+    CLOSE,
+    TEXT,
+    WebSocketMessage,
+    close_frame,
+    frame_header,
+    frame_length,
+)
+from hearth.net.voice import protocol
+from hearth.net.voice.dispatch import call_as_system
+from hearth.net.voice.protocol import (
+    CloseVoice,
+    VoiceClientInfo,
+    VoiceHeartbeat,
+    VoiceIdentify,
+    VoiceResume,
+)
+from hearth.net.voice.sockets import MAX_UNSENT_BYTES, VoiceSocket
+from hearth.net.workers.voice_relay import encode_preamble
+from hearth.runtime.aggregate import Aggregate
+from hearth.runtime.runtime import Runtime
 
-Reach = Callable[[VoiceNode, asyncio.Protocol], Awaitable[object]]
+NodeConnector = Callable[[VoiceNode, asyncio.Protocol], Awaitable[object]]
 """Connects a protocol to the voice gateway of a node. Raises OSError."""
 
-MOVE_S = 10.0
+ROOM_MOVE_TIMEOUT_S = 10.0
 """Time for which a socket waits for its room to move, after the link to its node has ended."""
 
-RETRY_S = 0.25
+RETRY_DELAY_S = 0.25
 """Pause before the owner is asked again for the node of a room."""
 
 
-class Forwarding:
+class VoiceProxy:
     """All forwarded sockets of this process."""
 
-    def __init__(self, world: World, reach: Reach, scale: float) -> None:
-        self.world = world
-        self.reach = reach
+    def __init__(self, runtime: Runtime, connect_node: NodeConnector, scale: float) -> None:
+        self.runtime = runtime
+        self.connect_node = connect_node
         self.scale = scale
-        self.sockets: set[Forwarded] = set()
-        self.of_session: dict[str, set[Forwarded]] = {}
-        world.receivers.append(self._receive)
+        self.sockets: set[ProxiedVoiceSocket] = set()
+        self.by_session: dict[str, set[ProxiedVoiceSocket]] = {}
+        runtime.receivers.append(self._receive)
 
     def connect(
-        self, transport: asyncio.Transport, caller: Caller, left: Callable[[], None]
+        self, transport: asyncio.Transport, client: VoiceClientInfo, on_close: Callable[[], None]
     ) -> asyncio.Protocol:
         """Return the protocol of a new socket."""
-        return Forwarded(self, transport, caller, left)
+        return ProxiedVoiceSocket(self, transport, client, on_close)
 
-    def _receive(self, home: Home | None, before: Views | None, commit: Commit) -> None:
-        for noun in commit.save if self.of_session else ():
-            if isinstance(noun, VoiceState):
-                for each in self.of_session.get(noun.session_id, ()):
-                    if each.node not in ("", noun.node):
-                        each.dismiss()
+    def _receive(
+        self, aggregate: Aggregate | None, before: VisibilityIndex | None, commit: Commit
+    ) -> None:
+        for entity in commit.save if self.by_session else ():
+            if isinstance(entity, VoiceState):
+                for sock in self.by_session.get(entity.session_id, ()):
+                    if sock.node not in ("", entity.node):
+                        sock.dismiss()
 
     async def close(self) -> None:
         """Send all clients to other nodes."""
-        await asyncio.gather(*(each.send_away() for each in self.sockets))
+        await asyncio.gather(*(sock.request_reconnect() for sock in self.sockets))
 
 
-class Forwarded(VoiceSocket):
-    """One client's socket. `left` is called when it ends."""
+class ProxiedVoiceSocket(VoiceSocket):
+    """One client's socket. `on_close` is called when it ends."""
 
     def __init__(
         self,
-        forwarding: Forwarding,
+        proxy: VoiceProxy,
         transport: asyncio.Transport,
-        caller: Caller,
-        left: Callable[[], None],
+        client: VoiceClientInfo,
+        on_close: Callable[[], None],
     ) -> None:
-        self._forwarding = forwarding
-        self._world = forwarding.world
-        self._left = left
-        self._wish: Identify | Resume | None = None
-        self._link = _Link(transport, head_of(caller), self.dismiss)
+        self._proxy = proxy
+        self._runtime = proxy.runtime
+        self._on_close = on_close
+        self._handshake: VoiceIdentify | VoiceResume | None = None
+        self._upstream = _Upstream(transport, encode_preamble(client), self.dismiss)
         self._task: asyncio.Task[None] | None = None
         self.node = ""
         """The ID of the node with the room, once it is known."""
-        forwarding.sockets.add(self)
-        super().__init__(transport, forwarding.world.clock, forwarding.scale)
+        proxy.sockets.add(self)
+        super().__init__(transport, proxy.runtime.clock, proxy.scale)
 
-    def said(self, message: Message) -> None:
+    def on_message(self, message: WebSocketMessage) -> None:
         """Handle one complete message."""
-        output = self.understand(message)
-        if isinstance(output, Close):
+        output = self.parse(message)
+        if isinstance(output, CloseVoice):
             self.close(output.code)
-        elif isinstance(output, Beat) and self._wish is None:
+        elif isinstance(output, VoiceHeartbeat) and self._handshake is None:
             self.acknowledge(output)
         elif output is not None:
-            self._link.send(TEXT, message.data)
-            if isinstance(output, Identify | Resume):
-                self._wish = output
-                self._forwarding.of_session.setdefault(output.session_id, set()).add(self)
-                self._task = self._world.tasks.start(self._forward(output), name=self.NAME)
+            self._upstream.send(TEXT, message.data)
+            if isinstance(output, VoiceIdentify | VoiceResume):
+                self._handshake = output
+                self._proxy.by_session.setdefault(output.session_id, set()).add(self)
+                self._task = self._runtime.tasks.start(self._forward(output), name=self.NAME)
 
-    async def _forward(self, wish: Identify | Resume) -> None:
-        node = await self._find(wish)
+    async def _forward(self, request: VoiceIdentify | VoiceResume) -> None:
+        node = await self._find_node(request)
         if node is None:
-            new = isinstance(wish, Identify)
-            self.close(conversation.AUTHENTICATION_FAILED if new else conversation.SESSION_INVALID)
+            new = isinstance(request, VoiceIdentify)
+            self.close(protocol.AUTHENTICATION_FAILED if new else protocol.SESSION_INVALID)
             return
         self.node = node.id
         try:
-            await self._forwarding.reach(node, self._link)
+            await self._proxy.connect_node(node, self._upstream)
         except OSError:
-            self._link.ended.set()
-        await self._link.ended.wait()
-        await asyncio.sleep(MOVE_S)
-        await self.send_away()
+            self._upstream.ended.set()
+        await self._upstream.ended.wait()
+        await asyncio.sleep(ROOM_MOVE_TIMEOUT_S)
+        await self.request_reconnect()
 
-    async def _find(self, wish: Identify | Resume) -> VoiceNode | None:
+    async def _find_node(self, request: VoiceIdentify | VoiceResume) -> VoiceNode | None:
         """Return the node with a client's room. A new owner needs a moment to learn it."""
-        at = {"home_id": wish.server_id, "session_id": wish.session_id}
-        node = await ask(self._world, "find_voice_node", **at)
-        tries = int(FIRST_S / RETRY_S) if isinstance(wish, Resume) else 0
+        params = {"home_id": request.server_id, "session_id": request.session_id}
+        node = await call_as_system(self._runtime, "find_voice_node", **params)
+        tries = int(STARTUP_GRACE_S / RETRY_DELAY_S) if isinstance(request, VoiceResume) else 0
         while node is None and tries:
-            await asyncio.sleep(RETRY_S)
-            node, tries = await ask(self._world, "find_voice_node", **at), tries - 1
+            await asyncio.sleep(RETRY_DELAY_S)
+            node, tries = (
+                await call_as_system(self._runtime, "find_voice_node", **params),
+                tries - 1,
+            )
         return node
 
-    async def send_away(self) -> None:
+    async def request_reconnect(self) -> None:
         """Let the client connect again. Bots get a new token, because discord.py cannot resume."""
-        wish = self._wish
+        request = self._handshake
         if self.transport.is_closing() or self._dismissed:
             return
-        if isinstance(wish, Identify) and not wish.video and self._link.admitted:
+        if isinstance(request, VoiceIdentify) and not request.video and self._upstream.admitted:
             self._task = None  # It must outlive the socket.
             self.dismiss()
-            at = {"home_id": wish.server_id, "user_id": wish.user_id}
-            await ask(self._world, "readmit_voice", **at, session_id=wish.session_id)
+            params = {"home_id": request.server_id, "user_id": request.user_id}
+            await call_as_system(
+                self._runtime, "readmit_voice", **params, session_id=request.session_id
+            )
         else:
-            self.close(conversation.GOING_AWAY)
+            self.close(protocol.GOING_AWAY)
 
-    def goodbye(self, code: int) -> None:
+    def on_close_frame(self, code: int) -> None:
         """Pass the client's close code on, and answer at once."""
-        self._link.send(CLOSE, close_frame(code)[2:])
-        super().goodbye(code)
+        self._upstream.send(CLOSE, close_frame(code)[2:])
+        super().on_close_frame(code)
 
     def connection_lost(self, exc: Exception | None) -> None:
         """End the link too."""
         super().connection_lost(exc)
         if self._task is not None:
             self._task.cancel()
-        self._link.close()
-        self._forwarding.sockets.discard(self)
-        if self._wish is not None:
-            same = self._forwarding.of_session[self._wish.session_id]
+        self._upstream.close()
+        self._proxy.sockets.discard(self)
+        if self._handshake is not None:
+            same = self._proxy.by_session[self._handshake.session_id]
             same.discard(self)
             if not same:
-                del self._forwarding.of_session[self._wish.session_id]
-        self._left()
+                del self._proxy.by_session[self._handshake.session_id]
+        self._on_close()
 
 
-class _Link(asyncio.Protocol):
+class _Upstream(asyncio.Protocol):
     """The connection to the room's node. `client` gets whole frames only, and no second HELLO."""
 
     def __init__(self, client: asyncio.Transport, head: bytes, dismiss: Callable[[], None]) -> None:
@@ -162,7 +182,7 @@ class _Link(asyncio.Protocol):
         self._transport: asyncio.Transport | None = None
         self._unsent = head
         self._unread = b""
-        self._greeted = False
+        self._skipped_hello = False
         self.admitted = False
         """Whether the room's node has accepted the client's token."""
         self.ended = asyncio.Event()
@@ -174,7 +194,7 @@ class _Link(asyncio.Protocol):
         frame = bytes(head) + bytes(4) + data
         if self._transport is None:
             self._unsent += frame
-            if len(self._unsent) > STALLED_BYTES:
+            if len(self._unsent) > MAX_UNSENT_BYTES:
                 self._client.abort()
         else:
             self._write(self._transport, frame)
@@ -187,7 +207,7 @@ class _Link(asyncio.Protocol):
     def _write(self, to: asyncio.Transport, frame: bytes) -> None:
         if not self.ended.is_set() and not to.is_closing():
             to.write(frame)
-            if to.get_write_buffer_size() > STALLED_BYTES:
+            if to.get_write_buffer_size() > MAX_UNSENT_BYTES:
                 self._client.abort()
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
@@ -197,16 +217,16 @@ class _Link(asyncio.Protocol):
 
     def data_received(self, data: bytes) -> None:
         self._unread += data
-        while (end := frame_bytes(self._unread)) <= len(self._unread):
+        while (end := frame_length(self._unread)) <= len(self._unread):
             frame, self._unread = self._unread[:end], self._unread[end:]
             is_close = frame[0] & 0x0F == CLOSE
-            if is_close and int.from_bytes(frame[2:4]) == conversation.DISCONNECTED:
+            if is_close and int.from_bytes(frame[2:4]) == protocol.DISCONNECTED:
                 self._dismiss()
                 return
-            if self._greeted:
+            if self._skipped_hello:
                 self._write(self._client, frame)
-            self._greeted = True
-            self.admitted = self.admitted or b'{"op":%d,' % conversation.READY in frame
+            self._skipped_hello = True
+            self.admitted = self.admitted or b'{"op":%d,' % protocol.READY in frame
             if is_close:
                 self._client.close()
 

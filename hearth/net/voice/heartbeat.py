@@ -5,67 +5,70 @@ from collections.abc import Awaitable, Callable
 
 from msgspec.structs import replace
 
-from hearth.core.voice_nodes import BEAT_S, VoiceNode
-from hearth.net.voice.asking import ask
-from hearth.net.voice.door import VoiceDoor
+from hearth.core.voice.placement import HEARTBEAT_INTERVAL_S, VoiceNode
+from hearth.net.voice.dispatch import call_as_system
+from hearth.net.voice.gateway import VoiceGateway
 
-TRUST_S = 8.0
+LEADER_TIMEOUT_S = 8.0
 """Time without an owner after which rooms fall silent. A takeover takes about half of it."""
 
-ROUTES_S = 2.0
+ROUTE_REFRESH_INTERVAL_S = 2.0
 """Time between two new passwords for connection tests."""
 
-EMPTY_S = 0.02
+DRAIN_POLL_INTERVAL_S = 0.02
 """Time between two checks whether all rooms have moved."""
 
 
-class Heartbeat:
-    """Tells the owner of `node`. `level` waits until all commits that have arrived are applied."""
+class VoiceNodeHeartbeat:
+    """Tells the owner of `node`.
+
+    `wait_synced` waits until all commits that have arrived are applied.
+    """
 
     def __init__(
-        self, door: VoiceDoor, node: VoiceNode, level: Callable[[], Awaitable[object]]
+        self, gateway: VoiceGateway, node: VoiceNode, wait_synced: Callable[[], Awaitable[object]]
     ) -> None:
-        self._door = door
+        self._gateway = gateway
         self._node = node
-        self._level = level
+        self._wait_synced = wait_synced
         self._valid_until = 0.0
 
     async def run(self) -> None:
         """Send heartbeats until this task is cancelled."""
         while True:
-            await self.beat()
-            await asyncio.sleep(BEAT_S)
+            await self.send()
+            await asyncio.sleep(HEARTBEAT_INTERVAL_S)
 
     async def renew_routes(self) -> None:
         """Keep the passwords for connection tests valid until this task is cancelled."""
         while True:
-            routes = tuple(await self._door.check())
-            self._node = replace(self._node, routes=routes, health=tuple(self._door.health()))
-            await asyncio.sleep(ROUTES_S)
+            routes = tuple(await self._gateway.probe_routes())
+            self._node = replace(self._node, routes=routes, health=tuple(self._gateway.health()))
+            await asyncio.sleep(ROUTE_REFRESH_INTERVAL_S)
 
-    async def beat(self) -> bool:
+    async def send(self) -> bool:
         """Send one heartbeat. Return whether another node could take the rooms."""
-        world = self._door.world
-        sent = world.clock.now()
-        spare: bool | None = await ask(world, "hear_voice_node", self._node)
-        if spare is not None:
+        runtime = self._gateway.runtime
+        sent_at = runtime.clock.now()
+        has_standby: bool | None = await call_as_system(runtime, "hear_voice_node", self._node)
+        if has_standby is not None:
             # The answer has come after all earlier commits.
-            await self._level()
-            self._valid_until = sent + TRUST_S
+            await self._wait_synced()
+            self._valid_until = sent_at + LEADER_TIMEOUT_S
             self.check()
-        return bool(spare)
+        return bool(has_standby)
 
     def check(self) -> None:
         """Silence all rooms while the owner's last answer is too old."""
-        self._door.trust(self._door.world.clock.now() < self._valid_until)
+        self._gateway.set_trusted(self._gateway.runtime.clock.now() < self._valid_until)
 
-    def distrust(self) -> None:
+    def expire(self) -> None:
         """Silence all rooms until the owner answers again."""
         self._valid_until = 0.0
         self.check()
 
-    async def leave(self) -> None:
+    async def drain(self) -> None:
         """Wait until all rooms are on other nodes, if there are any."""
         self._node = replace(self._node, leaving=True)
-        while await self.beat() and self._door.seats:  # noqa: ASYNC110
-            await asyncio.sleep(EMPTY_S)
+        while await self.send() and self._gateway.participants:  # noqa: ASYNC110
+            await asyncio.sleep(DRAIN_POLL_INTERVAL_S)

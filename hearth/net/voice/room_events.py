@@ -3,183 +3,199 @@
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from hearth.core.ports.voice import Kind, MediaPeer, Stream
-from hearth.net.voice.conversation import (
+from hearth.core.voice.ports import MediaKind, MediaPeer, PublishedStream
+from hearth.net.voice.participants import Participant, ParticipantRegistry
+from hearth.net.voice.protocol import (
     CLIENT_DISCONNECT,
     CLIENTS_CONNECT,
     MEDIA_SINK_WANTS,
     SPEAKING,
     VIDEO,
 )
-from hearth.net.voice.seat import Seat, Seats
 
 
-class RoomEvents:
+class RoomNotifier:
     """Tells clients who is in their room, who speaks, and who shows what.
 
-    It is the media server's listener. `lost` and `crashed` are called when the media of a seat
-    ends, and `streaming` when somebody starts or stops to share a screen.
+    It is the media server's listener. `on_lost` and `on_crashed` are called when the media of a
+    seat ends, and `on_streaming` when somebody starts or stops to share a screen.
     """
 
     def __init__(
         self,
-        seats: Seats,
+        participants: ParticipantRegistry,
         now: Callable[[], float],
         *,
-        lost: Callable[[Seat, str], None],
-        crashed: Callable[[Seat], None],
-        streaming: Callable[[Seat, bool], None],
+        on_lost: Callable[[Participant, str], None],
+        on_crashed: Callable[[Participant], None],
+        on_streaming: Callable[[Participant, bool], None],
     ) -> None:
-        self._seats = seats
+        self._participants = participants
         self._now = now
-        self._lost = lost
-        self._crashed = crashed
-        self._streaming = streaming
+        self._on_lost = on_lost
+        self._on_crashed = on_crashed
+        self._on_streaming = on_streaming
 
     # People
 
-    def joined(self, seat: Seat) -> None:
+    def broadcast_join(self, participant: Participant) -> None:
         """Tell the others that somebody joined."""
-        for other in self._seats.others(seat):
-            other.say(CLIENTS_CONNECT, {"user_ids": [str(seat.user_id)]})
+        for other in self._participants.others(participant):
+            other.send(CLIENTS_CONNECT, {"user_ids": [str(participant.user_id)]})
 
-    def introduce(self, seat: Seat) -> None:
+    def introduce(self, participant: Participant) -> None:
         """Tell a client that can receive media who is in the room, and tell the others its SSRC."""
-        others = self._seats.others(seat)
+        others = self._participants.others(participant)
         if others:
             ids = [str(other.user_id) for other in others]
-            seat.say(CLIENTS_CONNECT, {"user_ids": ids})
+            participant.send(CLIENTS_CONNECT, {"user_ids": ids})
         for other in others:
-            seat.say(SPEAKING, _speaking(other))
-            other.say(SPEAKING, _speaking(seat))
-            if seat.browser and any(each.kind != "audio" for each in other.peer.streams):
-                seat.say(VIDEO, self._streams(seat, other))
+            participant.send(SPEAKING, _speaking_payload(other))
+            other.send(SPEAKING, _speaking_payload(participant))
+            if participant.is_browser and any(
+                stream.kind != "audio" for stream in other.peer.streams
+            ):
+                participant.send(VIDEO, self._video_payload(participant, other))
 
-    def left(self, seat: Seat) -> None:
+    def broadcast_leave(self, participant: Participant) -> None:
         """Tell the others that somebody left."""
-        for other in self._seats.others(seat):
+        for other in self._participants.others(participant):
             if "pycord" in other.user_agent.lower():
                 # Pycord 2.8 stops reading its socket at opcode 13, unless that user's SSRC is 0.
                 # Other libraries would keep the false SSRC in their tables.
-                other.say(SPEAKING, {**_speaking(seat), "ssrc": 0, "speaking": 0})
-            other.say(CLIENT_DISCONNECT, {"user_id": str(seat.user_id)})
-            if other.screen and any(user_id == other.user_id for user_id, _ in seat.slots.values()):
+                other.send(SPEAKING, {**_speaking_payload(participant), "ssrc": 0, "speaking": 0})
+            other.send(CLIENT_DISCONNECT, {"user_id": str(participant.user_id)})
+            if other.is_sharing_screen and any(
+                user_id == other.user_id for user_id, _ in participant.slots.values()
+            ):
                 other.watchers_changed = True
 
-    def spoke(self, seat: Seat, flags: int) -> None:
+    def broadcast_speaking(self, participant: Participant, flags: int) -> None:
         """Tell the others whether somebody speaks. The flags of muted people are ignored."""
-        if seat.may.audio_in or not flags:
-            seat.speaking = flags
-            for other in self._seats.others(seat):
-                other.say(SPEAKING, _speaking(seat))
+        if participant.permissions.audio_in or not flags:
+            participant.speaking = flags
+            for other in self._participants.others(participant):
+                other.send(SPEAKING, _speaking_payload(participant))
 
-    def tell_streams(self, shower: Seat) -> None:
+    def broadcast_streams(self, publisher: Participant) -> None:
         """Tell the room what somebody shows, and who watches their screens."""
-        shower.watchers_changed = False
-        for other in (shower, *self._seats.others(shower)):
-            if other.browser:
-                other.say(VIDEO, self._streams(other, shower))
+        publisher.watchers_changed = False
+        for other in (publisher, *self._participants.others(publisher)):
+            if other.is_browser:
+                other.send(VIDEO, self._video_payload(other, publisher))
 
-    def _streams(self, viewer: Seat, shower: Seat) -> dict[str, Any]:
+    def _video_payload(self, viewer: Participant, publisher: Participant) -> dict[str, Any]:
         """Return all video of one person, with the sections of the viewer's offer that carry it."""
-        shown = [each for each in shower.peer.streams if each.kind != "audio"]
-        slots = {where: mid for mid, where in viewer.slots.items()}
-        own = viewer is shower
+        videos = [stream for stream in publisher.peer.streams if stream.kind != "audio"]
+        slots = {stream_key: mid for mid, stream_key in viewer.slots.items()}
+        own = viewer is publisher
         return {
-            "user_id": str(shower.user_id),
-            "audio_ssrc": shower.peer.ssrc,
-            "video_ssrc": shown[0].ssrc if shown else 0,
+            "user_id": str(publisher.user_id),
+            "audio_ssrc": publisher.peer.ssrc,
+            "video_ssrc": videos[0].ssrc if videos else 0,
             "streams": [
                 {
-                    "type": each.kind,
-                    "ssrc": each.ssrc,
-                    "active": each.active,
-                    "mid": each.mid if own else slots.get((shower.user_id, each.ssrc)),
-                    "layers": each.layers,
-                    **({"watchers": self._watchers(shower, each)} if each.kind == "screen" else {}),
+                    "type": video.kind,
+                    "ssrc": video.ssrc,
+                    "active": video.active,
+                    "mid": video.mid if own else slots.get((publisher.user_id, video.ssrc)),
+                    "layers": video.layers,
+                    **(
+                        {"watchers": self._watchers(publisher, video)}
+                        if video.kind == "screen"
+                        else {}
+                    ),
                 }
-                for each in shown
+                for video in videos
             ],
         }
 
-    def _watchers(self, shower: Seat, screen: Stream) -> list[str]:
+    def _watchers(self, publisher: Participant, screen: PublishedStream) -> list[str]:
         """Return the IDs of the users who receive a screen."""
-        where = (shower.user_id, screen.ssrc)
+        stream_key = (publisher.user_id, screen.ssrc)
         return [
             str(other.user_id)
-            for other in self._seats.others(shower)
-            if where in other.slots.values()
+            for other in self._participants.others(publisher)
+            if stream_key in other.slots.values()
         ]
 
     # Events of the media server (`MediaListener`)
 
-    def speaking(self, peer: MediaPeer, flags: int) -> None:
+    def on_speaking(self, peer: MediaPeer, flags: int) -> None:
         """See the port."""
-        seat = self._seats.of_peer(peer)
-        if seat is not None:
-            seat.active_at = self._now()
-            self.spoke(seat, flags)
+        participant = self._participants.for_peer(peer)
+        if participant is not None:
+            participant.active_at = self._now()
+            self.broadcast_speaking(participant, flags)
 
-    def streams(self, peer: MediaPeer) -> None:
+    def on_streams_changed(self, peer: MediaPeer) -> None:
         """See the port. Publishers are told too, because they need the SSRCs of their streams."""
-        seat = self._seats.of_peer(peer)
-        if seat is None:
+        participant = self._participants.for_peer(peer)
+        if participant is None:
             return
-        self.tell_streams(seat)
-        screen = any(each.kind == "screen" and each.active for each in peer.streams)
-        if screen != seat.screen:
-            seat.screen = screen
-            self._streaming(seat, screen)
+        self.broadcast_streams(participant)
+        screen = any(stream.kind == "screen" and stream.active for stream in peer.streams)
+        if screen != participant.is_sharing_screen:
+            participant.is_sharing_screen = screen
+            self._on_streaming(participant, screen)
 
-    def mapped(self, peer: MediaPeer, mid: str, user_id: int | None, ssrc: int, kind: Kind) -> None:
+    def on_slot_mapped(
+        self, peer: MediaPeer, mid: str, user_id: int | None, ssrc: int, kind: MediaKind
+    ) -> None:
         """See the port."""
-        seat = self._seats.of_peer(peer)
-        if seat is None:
+        participant = self._participants.for_peer(peer)
+        if participant is None:
             return
-        others = self._seats.in_home(seat.home_id)
+        others = self._participants.in_aggregate(participant.aggregate_id)
         other = None if user_id is None else others.get(user_id)
         if kind == "audio":
             speaking = 0 if other is None else other.speaking
-            who = None if user_id is None else str(user_id)
+            speaker_id = None if user_id is None else str(user_id)
             screen = other is not None and ssrc != other.peer.ssrc
-            seat.say(
+            participant.send(
                 SPEAKING,
-                {"user_id": who, "ssrc": ssrc, "speaking": speaking, "mid": mid, "screen": screen},
+                {
+                    "user_id": speaker_id,
+                    "ssrc": ssrc,
+                    "speaking": speaking,
+                    "mid": mid,
+                    "screen": screen,
+                },
             )
             return
-        before = seat.slots.pop(mid, None)
+        before = participant.slots.pop(mid, None)
         if user_id is not None:
-            seat.slots[mid] = (user_id, ssrc)
+            participant.slots[mid] = (user_id, ssrc)
         for each in {before[0] if before else None, user_id} - {None}:
-            shower = others.get(each or 0)
-            if shower is not None:
-                seat.say(VIDEO, self._streams(seat, shower))
-                shower.watchers_changed = shower.watchers_changed or kind == "screen"
+            publisher = others.get(each or 0)
+            if publisher is not None:
+                participant.send(VIDEO, self._video_payload(participant, publisher))
+                publisher.watchers_changed = publisher.watchers_changed or kind == "screen"
 
-    def demand(self, peer: MediaPeer, wanted: Mapping[int, int]) -> None:
+    def on_demand(self, peer: MediaPeer, wanted: Mapping[int, int]) -> None:
         """See the port."""
-        seat = self._seats.of_peer(peer)
-        if seat is not None:
+        participant = self._participants.for_peer(peer)
+        if participant is not None:
             d: dict[str, Any] = {"any": 0, **{str(ssrc): each for ssrc, each in wanted.items()}}
-            seat.say(MEDIA_SINK_WANTS, d)
+            participant.send(MEDIA_SINK_WANTS, d)
 
-    def lost(self, peer: MediaPeer, why: str) -> None:
+    def on_lost(self, peer: MediaPeer, reason: str) -> None:
         """See the port."""
-        seat = self._seats.of_peer(peer)
-        if seat is not None:
-            self._lost(seat, why)
+        participant = self._participants.for_peer(peer)
+        if participant is not None:
+            self._on_lost(participant, reason)
 
-    def crashed(self, peer: MediaPeer) -> None:
+    def on_crashed(self, peer: MediaPeer) -> None:
         """See the port."""
-        seat = self._seats.of_peer(peer)
-        if seat is not None:
-            self._crashed(seat)
+        participant = self._participants.for_peer(peer)
+        if participant is not None:
+            self._on_crashed(participant)
 
 
-def _speaking(seat: Seat) -> dict[str, Any]:
+def _speaking_payload(participant: Participant) -> dict[str, Any]:
     return {
-        "user_id": str(seat.user_id),
-        "ssrc": seat.peer.ssrc,
-        "speaking": seat.speaking,
+        "user_id": str(participant.user_id),
+        "ssrc": participant.peer.ssrc,
+        "speaking": participant.speaking,
         "delay": 0,
     }

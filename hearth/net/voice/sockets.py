@@ -3,79 +3,93 @@
 import asyncio
 
 from hearth.core.ports.clock import Clock
-from hearth.net.gateway.framed import Framed
-from hearth.net.gateway.frames import Message, close_frame, text_frame
-from hearth.net.voice import conversation
-from hearth.net.voice.conversation import HEARTBEAT_ACK, HELLO, Beat, Close, Conversation, Output
+from hearth.net.gateway.websocket.connection import WebSocketConnection
+from hearth.net.gateway.websocket.frames import WebSocketMessage, close_frame, text_frame
+from hearth.net.voice import protocol
+from hearth.net.voice.protocol import (
+    HEARTBEAT_ACK,
+    HELLO,
+    CloseVoice,
+    VoiceAction,
+    VoiceHeartbeat,
+    VoiceProtocol,
+)
 
-STALLED_BYTES = 1 << 20
+MAX_UNSENT_BYTES = 1 << 20
 """Maximum bytes that wait to be sent. With more, the connection is closed."""
 
-DISMISS_S = 0.5
+DISMISS_DELAY_S = 0.5
 """Delay of close code 4014. discord.py can miss a new token that arrives together with it."""
 
 
-class VoiceSocket(Framed):
+class VoiceSocket(WebSocketConnection):
     """One client's socket after the WebSocket upgrade. `scale` multiplies its rate limit."""
 
     NAME = "voice"
-    UNREADABLE = conversation.DECODE_ERROR
-    FAULT = conversation.BAD_REQUEST
+    DECODE_ERROR_CODE = protocol.DECODE_ERROR
+    INTERNAL_ERROR_CODE = protocol.BAD_REQUEST
 
     def __init__(self, transport: asyncio.Transport, clock: Clock, scale: float) -> None:
-        super().__init__(transport, conversation.SDP_BYTES + conversation.LIMIT_BYTES)
+        super().__init__(transport, protocol.MAX_SDP_BYTES + protocol.MAX_MESSAGE_BYTES)
         self._clock = clock
         self._dismissed = False
-        self.talk = Conversation(clock.now(), sends=max(1, int(conversation.SENDS * scale)))
-        self._wake: asyncio.TimerHandle | None = None
-        self.say(HELLO, b'{"v":8,"heartbeat_interval":%d}' % int(conversation.HEARTBEAT_S * 1000))
-        self._watch()
+        self.protocol = VoiceProtocol(
+            clock.now(), rate_limit=max(1, int(protocol.RATE_LIMIT * scale))
+        )
+        self._timer: asyncio.TimerHandle | None = None
+        self.send_control(
+            HELLO, b'{"v":8,"heartbeat_interval":%d}' % int(protocol.HEARTBEAT_INTERVAL_S * 1000)
+        )
+        self._check_heartbeat()
 
-    def understand(self, message: Message) -> Output | None:
+    def parse(self, message: WebSocketMessage) -> VoiceAction | None:
         """Return what to do about a message, or None for nothing."""
-        return self.talk.receive(message.data, self._clock.now(), binary=message.binary)
+        return self.protocol.receive(message.data, self._clock.now(), binary=message.binary)
 
     def connection_lost(self, exc: Exception | None) -> None:
         """Stop waiting for heartbeats."""
-        if self._wake is not None:
-            self._wake.cancel()
+        if self._timer is not None:
+            self._timer.cancel()
 
     def write(self, data: bytes) -> None:
         """Send one text message. Clients that read nothing are disconnected."""
         if not self.transport.is_closing():
             self.transport.write(text_frame(data))
-            if self.transport.get_write_buffer_size() > STALLED_BYTES:
+            if self.transport.get_write_buffer_size() > MAX_UNSENT_BYTES:
                 self.transport.abort()
 
-    def say(self, op: int, d: bytes) -> None:
+    def send_control(self, op: int, d: bytes) -> None:
         """Send a message without a number."""
         self.write(b'{"op":%d,"d":%b}' % (op, d))
 
-    def acknowledge(self, beat: Beat) -> None:
+    def acknowledge(self, heartbeat: VoiceHeartbeat) -> None:
         """Answer a heartbeat."""
-        self.say(HEARTBEAT_ACK, b'{"t":%d}' % beat.nonce if beat.whole else b"%d" % beat.nonce)
+        self.send_control(
+            HEARTBEAT_ACK,
+            b'{"t":%d}' % heartbeat.nonce if heartbeat.is_object else b"%d" % heartbeat.nonce,
+        )
 
     def close(self, code: int) -> None:
         """Close the socket with a code."""
         if not self.transport.is_closing():
-            self.transport.write(close_frame(code, conversation.REASONS.get(code, "")))
+            self.transport.write(close_frame(code, protocol.CLOSE_REASONS.get(code, "")))
             self.transport.close()
 
     def dismiss(self) -> None:
         """Close with code 4014 soon. Clients with a new token close the socket themselves."""
         self._dismissed = True
-        asyncio.get_running_loop().call_later(DISMISS_S, self.close, conversation.DISCONNECTED)
+        asyncio.get_running_loop().call_later(DISMISS_DELAY_S, self.close, protocol.DISCONNECTED)
 
-    def goodbye(self, code: int) -> None:
+    def on_close_frame(self, code: int) -> None:
         """Answer the client's close frame."""
         self.transport.write(close_frame(code))
         self.transport.close()
 
-    def _watch(self) -> None:
+    def _check_heartbeat(self) -> None:
         """Close the connection if its heartbeats have stopped."""
         now = self._clock.now()
-        if isinstance(due := self.talk.tick(now), Close):
+        if isinstance(due := self.protocol.tick(now), CloseVoice):
             self.close(due.code)
         if not self.transport.is_closing():
-            wait_s = max(0.1, self.talk.wake_at() - now)
-            self._wake = asyncio.get_running_loop().call_later(wait_s, self._watch)
+            wait_s = max(0.1, self.protocol.wake_at() - now)
+            self._timer = asyncio.get_running_loop().call_later(wait_s, self._check_heartbeat)

@@ -1,1 +1,1 @@
-"""Several processes on one port: one owns all homes, and the others serve clients with it."""
+"""RPC and replication between the leader and the workers that serve clients."""

@@ -6,20 +6,20 @@ Otherwise, the owner would answer all requests of one worker before the oldest o
 import asyncio
 from collections import deque
 
-AT_ONCE = 32
+MAX_IN_FLIGHT = 32
 """Maximum open requests of one worker while the limit holds."""
 
-LOOK_S, LOOKS = 2.0, 6
+CHECK_INTERVAL_S, MAX_CHECKS = 2.0, 6
 """Time between two looks whether the limit still helps, and their maximum number."""
 
 
-class Backlog:
+class RequestBacklog:
     """The requests that wait for a place, the oldest first."""
 
     def __init__(self) -> None:
         self._waiting: deque[asyncio.Future[None]] = deque()
         self._free = 0
-        self._has_moved = False
+        self._has_progress = False
         """Whether a request was answered since the last look."""
         self._timer: asyncio.TimerHandle | None = None
         self.empty = asyncio.Event()
@@ -34,8 +34,8 @@ class Backlog:
     def limit(self) -> None:
         """Limit the requests until a look finds that none waits or moves, or until the last one."""
         self.lift()
-        self._free = AT_ONCE
-        self._look_later(LOOKS)
+        self._free = MAX_IN_FLIGHT
+        self._schedule_check(MAX_CHECKS)
 
     def lift(self) -> None:
         """End the limit, and let all waiting requests go on."""
@@ -43,10 +43,10 @@ class Backlog:
             self._timer.cancel()
         self._timer = None
         while self._waiting:
-            self.leave()
+            self.release()
 
-    async def enter(self) -> None:
-        """Wait for a place. Call `leave` after the answer."""
+    async def acquire(self) -> None:
+        """Wait for a place. Call `release` after the answer."""
         if self._free:
             self._free -= 1
             return
@@ -54,9 +54,9 @@ class Backlog:
         self.empty.clear()
         await self._waiting[-1]
 
-    def leave(self) -> None:
+    def release(self) -> None:
         """Give a place to the oldest request that still waits."""
-        self._has_moved = True
+        self._has_progress = True
         self._free += 1
         while self._waiting and self._free:
             if not (waiter := self._waiting.popleft()).done():
@@ -65,12 +65,14 @@ class Backlog:
         if not self._waiting:
             self.empty.set()
 
-    def _look_later(self, left: int) -> None:
-        self._has_moved = False
-        self._timer = asyncio.get_running_loop().call_later(LOOK_S, self._look, left - 1)
+    def _schedule_check(self, remaining: int) -> None:
+        self._has_progress = False
+        self._timer = asyncio.get_running_loop().call_later(
+            CHECK_INTERVAL_S, self._check, remaining - 1
+        )
 
-    def _look(self, left: int) -> None:
-        if left and self._waiting and self._has_moved:
-            self._look_later(left)
+    def _check(self, remaining: int) -> None:
+        if remaining and self._waiting and self._has_progress:
+            self._schedule_check(remaining)
         else:
             self.lift()

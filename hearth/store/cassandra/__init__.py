@@ -1,1 +1,1 @@
-"""Messages in Cassandra: each change is stored there first, then in a copy on this machine."""
+"""Messages in Cassandra. Each change is written there first, then to a local replica."""

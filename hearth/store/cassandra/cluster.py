@@ -8,29 +8,33 @@ from typing import TYPE_CHECKING, Any, cast
 
 import msgspec
 
-from hearth.core.ports.failures import StorageAway, StorageFull
-from hearth.core.retry import Failure
-from hearth.store.cassandra.forms import (
-    EPOCH_BITS,
-    JOURNAL,
-    NAMES,
-    POSITION,
-    WRITE,
-    Changes,
-    Position,
-    encode_changes,
-    part_of,
+from hearth.core.ports.errors import StorageFullError, StorageUnavailableError
+from hearth.core.retry import FailureKind
+from hearth.store.cassandra.connection import (
+    REQUEST_TIMEOUT_S,
+    CassandraConnection,
+    unavailable_error,
 )
-from hearth.store.cassandra.line import REQUEST_S, Line, away
 from hearth.store.cassandra.recent import Recent, Starts, count
+from hearth.store.cassandra.schema import (
+    EPOCH_BITS,
+    INSERT_CHANGES,
+    JOURNAL,
+    LOCAL_TABLES,
+    POSITION_KEY,
+    Changes,
+    ReplicaPosition,
+    changes_partition,
+    encode_changes,
+)
 from hearth.store.cassandra.settler import Row, Settler
 from hearth.store.health import StoreHealth
-from hearth.store.messages.recorder import Recorder
+from hearth.store.messages.recorder import RecordingTransaction
 
 if TYPE_CHECKING:
     import lmdb
 
-    from hearth.store.messages.tables import Tables
+    from hearth.store.messages.tables import LogTables
 
 logger = logging.getLogger(__name__)
 
@@ -56,8 +60,8 @@ class Cluster:
 
     def __init__(
         self,
-        line: Line,
-        position: Position,
+        line: CassandraConnection,
+        position: ReplicaPosition,
         epoch: int,
         rows: Iterable[Row],
         owns: Callable[[], bool] = lambda: True,
@@ -74,34 +78,34 @@ class Cluster:
         self._owns = owns
         self._counter = 0
         self._health = StoreHealth()
-        self._fault: StorageAway | None = None
+        self._fault: StorageUnavailableError | None = None
         self.is_silent = False
         """Whether the last request had no answer."""
         self._looked_at = time.monotonic()
         self._settler = Settler(line, rows)
         self._starts = Starts(line)
 
-    def join(self, tables: "Tables") -> None:
+    def join(self, tables: "LogTables") -> None:
         self._env = tables.env
-        self._meta, self._journal, named = tables.meta, tables.journal, tables.named()
-        self._tables: dict[Any, int] = {named[name]: n for n, name in enumerate(NAMES)}
+        self._meta, self._journal, named = tables.meta, tables.journal, tables.by_name()
+        self._tables: dict[Any, int] = {named[name]: n for n, name in enumerate(LOCAL_TABLES)}
         self._recent = Recent(tables.env, self._position.n)
 
     @contextmanager
-    def _begin(self) -> Generator[Recorder]:
+    def _begin(self) -> Generator[RecordingTransaction]:
         if self._fault is not None:
-            raise self._fault.again()
+            raise self._fault.copy()
         if not self._settler.has_room():
-            raise away("It is slower than the messages come.")
+            raise unavailable_error("It is slower than the messages come.")
         row = position = None
         with self._env.begin(write=True) as txn:
-            recorder = Recorder(txn, self._tables)
+            recorder = RecordingTransaction(txn, self._tables)
             yield recorder
             if recorder.changes:
                 stored = encode_changes(recorder.changes)
                 row, position = self._store(recorder.changes, stored)
                 self._recent.add(txn, row.n, row.at, position.journal, stored)
-                txn.put(POSITION, msgspec.msgpack.encode(position), db=self._meta)
+                txn.put(POSITION_KEY, msgspec.msgpack.encode(position), db=self._meta)
         if row is not None and position is not None:
             self._position, self.confirmed = position, (position.n, position.at)
             self._settler.add(row)
@@ -109,8 +113,8 @@ class Cluster:
     def begin(self) -> "Any":
         return cast("lmdb.Transaction[bytes]", self._begin())
 
-    def _store(self, changes: Changes, stored: bytes) -> tuple[Row, Position]:
-        """Store the next row durably. Raises `StorageAway`."""
+    def _store(self, changes: Changes, stored: bytes) -> tuple[Row, ReplicaPosition]:
+        """Store the next row durably. Raises `StorageUnavailableError`."""
         if len(stored) > LARGEST_BYTES:
             raise ValueError(f"a change has {len(stored)} bytes, which is too much for Cassandra")
         journal = max(
@@ -131,7 +135,7 @@ class Cluster:
                 # A new owner reads all rows that were stored while this server was the owner.
                 self._require_ownership()
                 break
-            except StorageAway as error:
+            except StorageUnavailableError as error:
                 self.is_silent = True
                 if time.monotonic() > end or not self._owns():
                     self._fault = error
@@ -139,22 +143,22 @@ class Cluster:
                     logger.error("messages refused reason=%s", error)
                     raise
                 time.sleep(_PAUSE_S)
-        return Row(n, at, changes, len(stored)), Position(self._position.id, n, at, journal)
+        return Row(n, at, changes, len(stored)), ReplicaPosition(self._position.id, n, at, journal)
 
     def _require_ownership(self) -> None:
         if not self._owns():
-            raise away("Another node of this cluster has taken over the messages.")
+            raise unavailable_error("Another node of this cluster has taken over the messages.")
 
     def _write(self, n: int, at: int, stored: bytes, journal: int) -> None:
-        values = part_of(n), n, at, stored, journal, at
-        self._line.run(self._line.do(WRITE, values), 2 * REQUEST_S)
+        values = changes_partition(n), n, at, stored, journal, at
+        self._line.run(self._line.execute(INSERT_CHANGES, values), 2 * REQUEST_TIMEOUT_S)
 
     def _next_at(self) -> int:
         """Return the time of the next write, which is later than all before."""
         self._counter += 1
         return self._epoch << EPOCH_BITS | self._counter
 
-    def fault(self) -> StorageFull | None:
+    def fault(self) -> StorageFullError | None:
         now = time.monotonic()
         if self._fault is None and not self.is_silent and now < self._looked_at + _LOOK_S:
             return None
@@ -171,7 +175,7 @@ class Cluster:
                 position = self._position
                 self._require_ownership()  # Restoring can take seconds.
                 self._write(position.n + 1, self._next_at(), encode_changes({}), position.journal)
-        except StorageAway as error:
+        except StorageUnavailableError as error:
             self.is_silent = True
             self._health.failed(error)
             if self._fault is not None or not self._owns():
@@ -183,10 +187,11 @@ class Cluster:
         if later:
             if self._fault is None:
                 logger.error(
-                    "messages refused reason=another server uses %s", self._line.place.name
+                    "messages refused reason=another server uses %s", self._line.location.name
                 )
-            self._fault = away(
-                "Another server has taken over the messages. Stop one of them.", Failure.OPERATOR
+            self._fault = unavailable_error(
+                "Another server has taken over the messages. Stop one of them.",
+                FailureKind.OPERATOR,
             )
             self._health.failed(self._fault)
             return self._fault
@@ -218,7 +223,7 @@ class Cluster:
             first = int.from_bytes(cursor.key()) if cursor.first() else 0
         stored = dict(line.all("SELECT name, value FROM {}.server"))
         oldest, settled = int(stored.get("oldest", 0)), int(stored.get("settled", 0))
-        while oldest + 1 < part_of(settled):
+        while oldest + 1 < changes_partition(settled):
             after = line.all("SELECT journal FROM {}.changes WHERE part = ? LIMIT 1", (oldest + 1,))
             if not after or after[0][0] >= first:
                 break

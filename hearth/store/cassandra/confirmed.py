@@ -9,22 +9,28 @@ from typing import Any
 
 import msgspec
 
-from hearth.core.ports.failures import StorageAway
-from hearth.core.ports.message_log import Committed, JournalRow
-from hearth.store.cassandra.forms import MESSAGES, NAMES, PINS, POSITION, Position
+from hearth.core.messages.log import CommitCallback, JournalRow
+from hearth.core.ports.errors import StorageUnavailableError
 from hearth.store.cassandra.local_copy import UNDO, Before, Undo
-from hearth.store.messages.tables import Tables, message_key
+from hearth.store.cassandra.schema import (
+    LOCAL_TABLES,
+    MESSAGES,
+    PINS,
+    POSITION_KEY,
+    ReplicaPosition,
+)
+from hearth.store.messages.tables import LogTables, message_key
 
 
 class ConfirmedLog:
     """The part of `MessageLog` that the search index needs; the port explains the methods.
 
-    They raise `StorageAway` while the follower has not opened the copy.
+    They raise `StorageUnavailableError` while the follower has not opened the copy.
     """
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
-        self._tables: Tables | None = None
+        self._tables: LogTables | None = None
         self._position = b""
         self._before: Before = {}
         """The values that the row at `_position` has replaced."""
@@ -32,7 +38,7 @@ class ConfirmedLog:
         self._at = self._confirmed = 0, 0
         """The number and time of the copy's last row, and of the last one that was confirmed."""
 
-    def use(self, tables: Tables | None) -> None:
+    def use(self, tables: LogTables | None) -> None:
         """Read these tables from now on. Afterwards, the earlier ones can be closed."""
         with self._lock:
             self._tables, self._position = tables, b""
@@ -53,7 +59,7 @@ class ConfirmedLog:
             if at == self._at:
                 self._confirmed, self._before, self._end = at, {}, self._last
 
-    def subscribe(self, committed: Committed) -> None:
+    def subscribe(self, committed: CommitCallback) -> None:
         """Do nothing: this process writes no batches."""
 
     def get(self, channel_id: int, id: int) -> bytes | None:
@@ -61,7 +67,7 @@ class ConfirmedLog:
 
     def get_many(self, places: Iterable[tuple[int, int]]) -> list[bytes]:
         with self._reading() as read:
-            return [*read.records(message_key.pack(*each) for each in places)]
+            return [*read.records(message_key.pack(*place) for place in places)]
 
     async def page(self, channel_id: int, limit: int, *, after: int) -> list[bytes]:
         with self._reading() as read:
@@ -85,27 +91,31 @@ class ConfirmedLog:
             changed = (
                 message_key.unpack(key)[0] for table, key in read.before if table == MESSAGES
             )
-            return sorted({*read.tables.newest.all(read.txn), *changed})
+            return sorted({*read.tables.heads.all(read.txn), *changed})
 
     async def journal(self, after: int, limit: int, entries: int | None = None) -> list[JournalRow]:
         with self._reading() as read:
             # Confirmed rows never change, so another transaction can read them.
-            return [row for row in read.tables.rows(after, limit, entries) if row.n <= self._end]
+            return [
+                row for row in read.tables.journal_rows(after, limit, entries) if row.n <= self._end
+            ]
 
     @contextmanager
     def _reading(self) -> Generator["_Read"]:
         with self._lock:
             tables = self._tables
             if tables is None:
-                raise StorageAway("The copy of the messages is not open.", "messages away", 1.0)
+                raise StorageUnavailableError(
+                    "The copy of the messages is not open.", "messages away", 1.0
+                )
             with tables.env.begin() as txn:
-                position = txn.get(POSITION, b"", db=tables.meta)
+                position = txn.get(POSITION_KEY, b"", db=tables.meta)
                 if position != self._position:
                     self._learn(position, txn.get(UNDO, db=tables.meta))
                 yield _Read(tables, txn, self._before)
 
     def _learn(self, position: bytes, stored: bytes | None) -> None:
-        last = msgspec.msgpack.decode(position, type=Position)
+        last = msgspec.msgpack.decode(position, type=ReplicaPosition)
         undo = None if stored is None else msgspec.msgpack.decode(stored, type=Undo)
         self._position, self._before = position, {}
         self._end = self._last = last.journal
@@ -118,24 +128,26 @@ class ConfirmedLog:
 class _Read:
     """A transaction in which the values `before` replace those of the tables."""
 
-    def __init__(self, tables: Tables, txn: Any, before: Before) -> None:
+    def __init__(self, tables: LogTables, txn: Any, before: Before) -> None:
         self.tables, self.txn, self.before = tables, txn, before
-        self._named = tables.named()
+        self._named = tables.by_name()
 
     def value(self, table: int, key: bytes) -> bytes | None:
         if (table, key) in self.before:
             return self.before[table, key]
-        return self.txn.get(key, db=self._named[NAMES[table]])
+        return self.txn.get(key, db=self._named[LOCAL_TABLES[table]])
 
     def records(self, keys: Iterable[bytes]) -> Iterable[bytes]:
         for key in keys:
-            if (stored := self.value(MESSAGES, key)) and (record := self.tables.sound(key, stored)):
+            if (stored := self.value(MESSAGES, key)) and (
+                record := self.tables.verify_record(key, stored)
+            ):
                 yield record
 
     def keys(self, table: int, channel_id: int, after: int) -> Iterable[bytes]:
         """Return the keys of a channel above an ID, in order. Some can have no value."""
         low, end = message_key.pack(channel_id, after + 1), message_key.pack(channel_id + 1, 0)
-        cursor = self.txn.cursor(self._named[NAMES[table]])
+        cursor = self.txn.cursor(self._named[LOCAL_TABLES[table]])
         there: Iterable[bytes] = cursor.iternext(values=False) if cursor.set_range(low) else ()
         changed = sorted(key for each, key in self.before if each == table and key >= low)
         return takewhile(end.__gt__, (key for key, _ in groupby(merge(there, changed))))

@@ -3,41 +3,41 @@
 No error concerns only one item: each row of the log must be stored before the next one.
 """
 
-from hearth.core.retry import Failure
+from hearth.core.retry import FailureKind
 
 SERVER_ERRORS = {
-    "AlreadyExists": Failure.TEMPORARY,
-    "BadCredentials": Failure.OPERATOR,
-    "ConfigError": Failure.OPERATOR,
-    "FunctionFailure": Failure.OPERATOR,
-    "InvalidQuery": Failure.OPERATOR,  # Also guardrails, and ScyllaDB's restrictions.
-    "IsBootstrapping": Failure.TEMPORARY,
-    "Overloaded": Failure.TEMPORARY,
-    "ProtocolError": Failure.OPERATOR,
-    "ReadFailure": Failure.TEMPORARY,
-    "ReadTimeout": Failure.TEMPORARY,
-    "ServerError": Failure.TEMPORARY,
-    "SyntaxError": Failure.OPERATOR,
-    "TruncateError": Failure.TEMPORARY,
-    "Unauthorized": Failure.OPERATOR,
-    "Unavailable": Failure.TEMPORARY,
-    "Unprepared": Failure.TEMPORARY,
-    "WriteFailure": Failure.TEMPORARY,
-    "WriteTimeout": Failure.TEMPORARY,
+    "AlreadyExists": FailureKind.TEMPORARY,
+    "BadCredentials": FailureKind.OPERATOR,
+    "ConfigError": FailureKind.OPERATOR,
+    "FunctionFailure": FailureKind.OPERATOR,
+    "InvalidQuery": FailureKind.OPERATOR,  # Also guardrails, and ScyllaDB's restrictions.
+    "IsBootstrapping": FailureKind.TEMPORARY,
+    "Overloaded": FailureKind.TEMPORARY,
+    "ProtocolError": FailureKind.OPERATOR,
+    "ReadFailure": FailureKind.TEMPORARY,
+    "ReadTimeout": FailureKind.TEMPORARY,
+    "ServerError": FailureKind.TEMPORARY,
+    "SyntaxError": FailureKind.OPERATOR,
+    "TruncateError": FailureKind.TEMPORARY,
+    "Unauthorized": FailureKind.OPERATOR,
+    "Unavailable": FailureKind.TEMPORARY,
+    "Unprepared": FailureKind.TEMPORARY,
+    "WriteFailure": FailureKind.TEMPORARY,
+    "WriteTimeout": FailureKind.TEMPORARY,
 }
 """The protocol's errors, as the driver names them. The driver's own errors are temporary."""
 
 _MESSAGES = {
     # The replicas of the roles are down, which looks like a wrong password or a missing right.
-    "unable to perform auth": Failure.TEMPORARY,
-    "cannot achieve consistency": Failure.TEMPORARY,
+    "unable to perform auth": FailureKind.TEMPORARY,
+    "cannot achieve consistency": FailureKind.TEMPORARY,
     # A new table has not reached all nodes yet.
-    "unconfigured table": Failure.TEMPORARY,
-    "does not exist": Failure.TEMPORARY,
-    "column family id mismatch": Failure.TEMPORARY,
-    "rate limit": Failure.TEMPORARY,
-    "tombstones": Failure.OPERATOR,
-    "read_size": Failure.OPERATOR,
+    "unconfigured table": FailureKind.TEMPORARY,
+    "does not exist": FailureKind.TEMPORARY,
+    "column family id mismatch": FailureKind.TEMPORARY,
+    "rate limit": FailureKind.TEMPORARY,
+    "tombstones": FailureKind.OPERATOR,
+    "read_size": FailureKind.OPERATOR,
 }
 """Parts of messages that overrule the error's type."""
 
@@ -56,10 +56,10 @@ _REMEDIES = {
 }
 
 
-def classify(error: BaseException) -> Failure:
+def classify(error: BaseException) -> FailureKind:
     """Return what an error of the driver means."""
     name = type(error).__name__.removeprefix("CassErrorServer").removeprefix("CassException")
-    by_type, message = SERVER_ERRORS.get(name, Failure.TEMPORARY), str(error).lower()
+    by_type, message = SERVER_ERRORS.get(name, FailureKind.TEMPORARY), str(error).lower()
     return next((failure for part, failure in _MESSAGES.items() if part in message), by_type)
 
 

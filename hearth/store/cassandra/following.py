@@ -12,15 +12,20 @@ from pathlib import Path
 
 import lmdb
 
-from hearth.core.ports.failures import StorageAway, Unusable
-from hearth.store.cassandra.address import Place
+from hearth.core.ports.errors import StorageOpenError, StorageUnavailableError
 from hearth.store.cassandra.confirmed import ConfirmedLog
-from hearth.store.cassandra.forms import PART_BITS
-from hearth.store.cassandra.line import Line
+from hearth.store.cassandra.connection import CassandraConnection
+from hearth.store.cassandra.keyspace import (
+    create_tables,
+    find_keyspace_problems,
+    read_server_table,
+    sync_replica,
+)
 from hearth.store.cassandra.local_copy import LocalCopy, Outdated
-from hearth.store.cassandra.opening import create_tables, faults, server, update
+from hearth.store.cassandra.schema import PART_BITS
+from hearth.store.cassandra.url import KeyspaceLocation
 from hearth.store.messages.compaction import compact_idle
-from hearth.store.messages.tables import Tables
+from hearth.store.messages.tables import LogTables
 
 logger = logging.getLogger(__name__)
 
@@ -46,9 +51,12 @@ class Follower:
     """
 
     def __init__(
-        self, path: Path, place: Place, adopt: Callable[[str], None], map_size_bytes: int
+        self, path: Path, place: KeyspaceLocation, adopt: Callable[[str], None], map_size_bytes: int
     ) -> None:
-        """`adopt` gets the ID of the keyspace. It raises `Unusable` if another server has it."""
+        """`adopt` gets the ID of the keyspace.
+
+        It raises `StorageOpenError` if another server has it.
+        """
         self._path = path
         self._place = place
         self._adopt = adopt
@@ -62,7 +70,7 @@ class Follower:
         self._complete_at: float | None = None
         self._reason = "The copy of the messages is not complete yet."
         self._stop = threading.Event()
-        self._line: Line | None = None
+        self._line: CassandraConnection | None = None
         self._compactions = deque[tuple[int, Future[None]]]()
         self._thread = threading.Thread(target=self._run, name="log-follower", daemon=True)
         self._thread.start()
@@ -84,10 +92,10 @@ class Follower:
         self._compactions.append((reserve_bytes, done))
         await asyncio.wrap_future(done)
 
-    def _compact(self, tables: Tables, reserve_bytes: int, done: Future[None]) -> None:
+    def _compact(self, tables: LogTables, reserve_bytes: int, done: Future[None]) -> None:
         def require_running() -> None:
             if self._stop.is_set():
-                raise Unusable("The compaction was cancelled.")
+                raise StorageOpenError("The compaction was cancelled.")
 
         if done.set_running_or_notify_cancel():
             try:
@@ -107,12 +115,12 @@ class Follower:
         while not self._stop.is_set():
             began = time.monotonic()
             try:
-                with closing(Line(self._place)) as self._line:
+                with closing(CassandraConnection(self._place)) as self._line:
                     if not self._stop.is_set():  # `close` knows this line only now.
                         self._follow(self._line)
             except Outdated:
                 logger.warning("copy of the messages is made again")
-            except (StorageAway, Unusable, lmdb.Error, OSError) as error:
+            except (StorageUnavailableError, StorageOpenError, lmdb.Error, OSError) as error:
                 if self._stop.is_set():
                     break
                 if str(error) != self._reason:
@@ -123,22 +131,22 @@ class Follower:
             self._stop.wait(pause_s)
             pause_s = min(2 * pause_s, _LONGEST_PAUSE_S)
 
-    def _follow(self, line: Line) -> None:
+    def _follow(self, line: CassandraConnection) -> None:
         """Follow the owner until the end, or until an error."""
-        for text, todo in faults(line):
-            raise Unusable(f"{text} {todo}")
+        for text, todo in find_keyspace_problems(line):
+            raise StorageOpenError(f"{text} {todo}")
         create_tables(line)
-        stored = server(line)
+        stored = read_server_table(line)
         if not stored.get("id"):
-            raise Unusable(f"No server has messages in {self._place.name} yet.")
+            raise StorageOpenError(f"No server has messages in {self._place.name} yet.")
         self._adopt(stored["id"])
         self.is_loading = True
         try:
-            update(line, self._path, stored, self._map_size_bytes, owned=False)
+            sync_replica(line, self._path, stored, self._map_size_bytes, owned=False)
         finally:
             self.is_loading = False
         # This completes the table of newest messages, which readers need.
-        tables = Tables(self._path, self._map_size_bytes)
+        tables = LogTables(self._path, self._map_size_bytes)
         try:
             copy = LocalCopy(line, tables.env)
             self.confirmed.use(tables)
@@ -155,7 +163,7 @@ class Follower:
                 copy.recent.seen(copy.position.n)
                 if began > trimmed_at + _TRIMMED_S:
                     trimmed_at = began
-                    if copy.position.n < int(server(line).get("oldest", 0)) << PART_BITS:
+                    if copy.position.n < int(read_server_table(line).get("oldest", 0)) << PART_BITS:
                         raise Outdated
                 if self._compactions:
                     self._compact(tables, *self._compactions.popleft())

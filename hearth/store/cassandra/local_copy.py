@@ -6,19 +6,19 @@ import lmdb
 import msgspec
 from msgspec import Struct
 
-from hearth.core.ports.failures import Unusable
-from hearth.store.cassandra.forms import (
-    ATTACHED,
-    MESSAGES,
-    NAMES,
-    POSITION,
-    Changes,
-    Position,
-    decode_changes,
-    part_of,
-)
-from hearth.store.cassandra.line import Line
+from hearth.core.ports.errors import StorageOpenError
+from hearth.store.cassandra.connection import CassandraConnection
 from hearth.store.cassandra.recent import Recent, Starts, times_of
+from hearth.store.cassandra.schema import (
+    ATTACHED,
+    LOCAL_TABLES,
+    MESSAGES,
+    POSITION_KEY,
+    Changes,
+    ReplicaPosition,
+    changes_partition,
+    decode_changes,
+)
 
 UNDO = b"undo"
 """The key of an `Undo` in the table `meta`."""
@@ -35,7 +35,7 @@ Before = dict[tuple[int, bytes], bytes | None]
 """Values that a row has replaced; None if there was none."""
 
 
-class Behind(Unusable):
+class Behind(StorageOpenError):
     """The cluster lacks messages that the local copy has."""
 
 
@@ -46,8 +46,8 @@ class Outdated(Exception):
 class Undo(Struct, frozen=True, array_like=True):
     """The values that the row at `position` has replaced, and the position before it."""
 
-    position: Position
-    before: Position
+    position: ReplicaPosition
+    before: ReplicaPosition
     values: list[tuple[int, bytes, bytes | None]]
 
 
@@ -58,27 +58,32 @@ class LocalCopy:
     by a new owner. The copy therefore remembers what this row has changed.
     """
 
-    def __init__(self, line: Line, env: lmdb.Environment, position: Position | None = None) -> None:
+    def __init__(
+        self,
+        line: CassandraConnection,
+        env: lmdb.Environment,
+        position: ReplicaPosition | None = None,
+    ) -> None:
         """`position` is that of a new log. Otherwise, the log has one."""
         self._line = line
         self._env = env
-        self._tables = [env.open_db(name) for name in NAMES]
+        self._tables = [env.open_db(name) for name in LOCAL_TABLES]
         self._meta = env.open_db(b"meta")
         self.starts = Starts(line)
         if position is None:
             with env.begin() as txn:
-                found = txn.get(POSITION, db=self._meta)
+                found = txn.get(POSITION_KEY, db=self._meta)
             assert found is not None
-            position = msgspec.msgpack.decode(found, type=Position)
+            position = msgspec.msgpack.decode(found, type=ReplicaPosition)
         else:
             with env.begin(write=True) as txn:
-                txn.put(POSITION, msgspec.msgpack.encode(position), db=self._meta)
+                txn.put(POSITION_KEY, msgspec.msgpack.encode(position), db=self._meta)
         self.position = position
         self.recent = Recent(env, position.n)
         self.is_current = False
         """Whether the last call of `advance` has applied all rows that there were."""
 
-    def catch_up(self) -> Position:
+    def catch_up(self) -> ReplicaPosition:
         """Apply all rows that there are, and return the position."""
         while self.advance():
             pass
@@ -88,11 +93,14 @@ class LocalCopy:
         """Apply the next rows. Return False if there are none.
 
         `keep` says that the rows are new, so the cluster may still lose them. Without it, only the
-        last ones are kept. Raises `Outdated`, `Behind`, `StorageAway`, `Unusable`.
+        last ones are kept. Raises `Outdated`, `Behind`, `StorageUnavailableError`,
+        `StorageOpenError`.
         """
         position = self.position
         self.is_current = False
-        found = self._line.all(_NEXT, (part_of(position.n + 1), position.n), slow_s=_SLOW_S)
+        found = self._line.all(
+            _NEXT, (changes_partition(position.n + 1), position.n), timeout_s=_SLOW_S
+        )
         # The owner writes a row after the one before is confirmed. If a row was replaced during the
         # first look, the second one therefore shows it. Only the last row can change later.
         last = found[-1][0] if found else position.n
@@ -101,30 +109,32 @@ class LocalCopy:
         if position.at and not self._is_valid(position.n, position.at, times):
             self._undo(is_missing=position.n not in times)
             return True
-        rows: list[tuple[Position, bytes]] = []
+        rows: list[tuple[ReplicaPosition, bytes]] = []
         was_replaced = False
         for n, at, stored, journal in found:
             if not self._is_valid(n, at, times):
                 was_replaced = n in times and self.starts.allow(n, times[n])
                 break
             if n != position.n + len(rows) + 1:
-                raise Unusable(
+                raise StorageOpenError(
                     f"Row {position.n + len(rows) + 1} of the changes is missing in"
-                    f" {self._line.place.name}."
+                    f" {self._line.location.name}."
                 )
-            rows.append((Position(position.id, n, at, journal), stored))
+            rows.append((ReplicaPosition(position.id, n, at, journal), stored))
         if rows:
             # The last rows before a takeover are new too.
             self._apply(rows, keep or len(found) < _ROWS)
         # There can be more behind a full answer, and behind the end of a part.
-        is_end = len(found) < _ROWS and part_of(last + 1) == part_of(position.n + 1)
+        is_end = len(found) < _ROWS and changes_partition(last + 1) == changes_partition(
+            position.n + 1
+        )
         self.is_current = not was_replaced and (is_end or not rows)
         return bool(rows) or was_replaced
 
     def _is_valid(self, n: int, at: int, times: dict[int, int]) -> bool:
         return times.get(n) == at and self.starts.allow(n, at)
 
-    def _apply(self, rows: list[tuple[Position, bytes]], keep: bool) -> None:
+    def _apply(self, rows: list[tuple[ReplicaPosition, bytes]], keep: bool) -> None:
         before: Before = {}
         position = self.position
         with self._env.begin(write=True) as txn:
@@ -139,7 +149,7 @@ class LocalCopy:
                 self.recent.clear(txn)
             last = rows[-1][0]
             values = [(table, key, value) for (table, key), value in before.items()]
-            txn.put(POSITION, msgspec.msgpack.encode(last), db=self._meta)
+            txn.put(POSITION_KEY, msgspec.msgpack.encode(last), db=self._meta)
             txn.put(UNDO, msgspec.msgpack.encode(Undo(last, position, values)), db=self._meta)
         self.position = last
 
@@ -148,7 +158,7 @@ class LocalCopy:
         with self._env.begin(write=True) as txn:
             if is_missing and self.starts.allow(self.position.n, self.position.at):
                 raise Behind(
-                    f"The last messages of this server are missing in {self._line.place.name}. This"
+                    f"The last messages of this server are missing in {self._line.location.name}. This"
                     " disk has them. Run `hearth messages copy --to disk`, then copy them to"
                     " Cassandra again."
                 )
@@ -162,7 +172,7 @@ class LocalCopy:
                 else:
                     txn.put(key, value, db=self._tables[table])
             self.recent.drop(txn, self.position.n)
-            txn.put(POSITION, msgspec.msgpack.encode(undo.before), db=self._meta)
+            txn.put(POSITION_KEY, msgspec.msgpack.encode(undo.before), db=self._meta)
         self.position = undo.before
 
 

@@ -13,8 +13,13 @@ from typing import Any
 
 import lmdb
 
-from hearth.store.cassandra.forms import EPOCH_BITS, WRITE, decode_changes, part_of
-from hearth.store.cassandra.line import REQUEST_S, Line
+from hearth.store.cassandra.connection import REQUEST_TIMEOUT_S, CassandraConnection
+from hearth.store.cassandra.schema import (
+    EPOCH_BITS,
+    INSERT_CHANGES,
+    changes_partition,
+    decode_changes,
+)
 from hearth.store.cassandra.settler import Row
 
 logger = logging.getLogger(__name__)
@@ -38,12 +43,12 @@ _head = struct.Struct(">QQ")
 class Starts:
     """The first row of each owner. They decide which rows are valid."""
 
-    def __init__(self, line: Line) -> None:
+    def __init__(self, line: CassandraConnection) -> None:
         self._line = line
         self._known: list[tuple[int, int]] = []
 
     def refresh(self) -> None:
-        """Read the starts that are new. Raises `StorageAway`."""
+        """Read the starts that are new. Raises `StorageUnavailableError`."""
         newest = self._known[-1][0] if self._known else 0
         text = "SELECT epoch, first FROM {}.epochs WHERE log = 0 AND epoch > ?"
         self._known += sorted(self._line.all(text, (newest,)))
@@ -101,7 +106,7 @@ class Recent:
                     break
                 yield n, *_head.unpack_from(value), value[_head.size :]
 
-    def restore(self, line: Line, starts: Starts, last: int) -> list[Row]:
+    def restore(self, line: CassandraConnection, starts: Starts, last: int) -> list[Row]:
         """Write the rows again that the cluster has lost. Return all rows.
 
         The table `messages` can have lost some too, so all of them must be brought there again.
@@ -119,8 +124,8 @@ class Recent:
             if times.get(n) != at:
                 self._marks.clear()  # Cassandra flushes this row later than they say.
                 # Only a later owner may write over this row.
-                values = part_of(n), n, at, stored, journal, at | _LATEST
-                line.run(line.do(WRITE, values), 3 * REQUEST_S)
+                values = changes_partition(n), n, at, stored, journal, at | _LATEST
+                line.run(line.execute(INSERT_CHANGES, values), 3 * REQUEST_TIMEOUT_S)
                 lost += 1
             found.append(Row(n, at, decode_changes(stored), len(stored)))
         if lost:
@@ -128,15 +133,15 @@ class Recent:
         return found
 
 
-def times_of(line: Line, first: int, last: int) -> dict[int, int]:
+def times_of(line: CassandraConnection, first: int, last: int) -> dict[int, int]:
     """Return the times of the rows from `first` to `last` that the cluster has."""
     text = "SELECT n, at FROM {}.changes WHERE part = ? AND n >= ? AND n <= ?"
-    parts: Sequence[int] = range(part_of(first), part_of(last) + 1)
+    parts: Sequence[int] = range(changes_partition(first), changes_partition(last) + 1)
     return {n: at for part in parts for n, at in line.all(text, (part, first, last))}
 
 
-def count(line: Line, first: int, last: int) -> int:
+def count(line: CassandraConnection, first: int, last: int) -> int:
     """Return how many of the rows from `first` to `last` the cluster has."""
     text = "SELECT COUNT(*) FROM {}.changes WHERE part = ? AND n >= ? AND n <= ?"
-    parts: Sequence[int] = range(part_of(first), part_of(last) + 1)
+    parts: Sequence[int] = range(changes_partition(first), changes_partition(last) + 1)
     return sum(line.all(text, (part, first, last), tries=1)[0][0] for part in parts)

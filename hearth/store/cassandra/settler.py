@@ -11,14 +11,20 @@ from itertools import islice
 
 from msgspec import Struct
 
-from hearth.core.ports.failures import StorageAway
-from hearth.store.cassandra.forms import Changes, statements
-from hearth.store.cassandra.line import REQUEST_S, DriverError, Line, Statement, translate
+from hearth.core.ports.errors import StorageUnavailableError
+from hearth.store.cassandra.connection import (
+    REQUEST_TIMEOUT_S,
+    CassandraConnection,
+    DriverError,
+    Statement,
+    translate_error,
+)
+from hearth.store.cassandra.schema import Changes, build_statements
 from hearth.store.health import StoreHealth
 
 logger = logging.getLogger(__name__)
 
-MOST_BYTES = 64 << 20
+MAX_BYTES = 64 << 20
 """Bytes of waiting rows above which the log writes no more."""
 
 _ROWS = 1_000
@@ -63,7 +69,7 @@ class Row(Struct, frozen=True):
 class Settler:
     """Writes rows into the table `messages`, in any order: their times decide what is newest."""
 
-    def __init__(self, line: Line, rows: Iterable[Row]) -> None:
+    def __init__(self, line: CassandraConnection, rows: Iterable[Row]) -> None:
         """`rows` are those that an earlier process has left."""
         self._line = line
         self._rows = deque(rows)
@@ -90,7 +96,7 @@ class Settler:
 
     def has_room(self) -> bool:
         """Return whether more rows may be queued."""
-        return self._bytes < MOST_BYTES
+        return self._bytes < MAX_BYTES
 
     def close(self) -> None:
         """Finish the work if the cluster answers. The next start does the rest."""
@@ -99,8 +105,8 @@ class Settler:
         self._line.call_soon(self._task.cancel)
         if self._last is not None:
             try:
-                self._line.run(self._save(self._last), REQUEST_S)
-            except StorageAway as error:
+                self._line.run(self._save(self._last), REQUEST_TIMEOUT_S)
+            except StorageUnavailableError as error:
                 logger.warning("place in the changes not saved reason=%s", error)
 
     async def _work(self) -> None:
@@ -124,11 +130,11 @@ class Settler:
                 if time.monotonic() > self._saved_at + _SAVE_S:
                     await self._save(self._last)
             except Exception as error:
-                self.health.failed(translate(error))
+                self.health.failed(translate_error(error))
                 if not isinstance(error, DriverError):
                     logger.exception("changes not brought into the table of messages")
                 elif pause_s == _PAUSE_S:
-                    logger.warning("table of messages is behind reason=%s", translate(error))
+                    logger.warning("table of messages is behind reason=%s", translate_error(error))
                 await asyncio.sleep(pause_s)
                 pause_s = min(2 * pause_s, _LONGEST_PAUSE_S)
                 continue
@@ -141,24 +147,24 @@ class Settler:
 
     async def _save(self, row: Row) -> None:
         """Note how far the work is, so that the next start continues there."""
-        await self._line.do(_SAVE, (str(row.n), row.at))
+        await self._line.execute(_SAVE, (str(row.n), row.at))
         self._saved_at, self._last = time.monotonic(), None
 
 
-async def write_rows(line: Line, rows: Sequence[Row]) -> None:
+async def write_rows(line: CassandraConnection, rows: Sequence[Row]) -> None:
     """Bring rows into the table `messages`. Raises the errors of the driver."""
     partitions: dict[tuple[int, int], list[Statement]] = {}
     for row in rows:
-        for partition, text, values in statements(row.changes, row.at):
+        for partition, text, values in build_statements(row.changes, row.at):
             partitions.setdefault(partition, []).append((text, values))
     limit = asyncio.Semaphore(_REQUESTS)
 
     async def write(some: list[Statement]) -> None:
         async with limit:
             if len(some) == 1:
-                await line.do(*some[0])
+                await line.execute(*some[0])
             else:
-                await line.together(some)
+                await line.execute_batch(some)
 
     done = await asyncio.gather(*map(write, requests(partitions.values())), return_exceptions=True)
     for error in done:
@@ -171,7 +177,7 @@ def requests(partitions: Iterable[list[Statement]]) -> Iterator[list[Statement]]
     shared: list[Statement] = []
     count = shared_bytes = 0
     for some in partitions:
-        blobs = (each for _, values in some for each in values if isinstance(each, bytes))
+        blobs = (value for _, values in some for value in values if isinstance(value, bytes))
         size = _STATEMENT_BYTES * len(some) + sum(map(len, blobs))
         if size > _SHARED_BYTES:
             yield from (some[i : i + _TOGETHER] for i in range(0, len(some), _TOGETHER))

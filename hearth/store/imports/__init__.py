@@ -1,1 +1,1 @@
-"""Exports of communities as files: their folder, safe reading, and the sources that read them."""
+"""Export files on disk: uploads, safe archive access, and a reader for each format."""

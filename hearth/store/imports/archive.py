@@ -1,7 +1,7 @@
 """Reads an export in place, whether it is a folder, a zip file or a single file.
 
-An `Archive` lists its plain files once, and opens nothing that is not in this list. A path from
-within the export is only ever a key into the list, so no path leads out.
+An `ImportArchive` lists its plain files once, and opens nothing that is not in this list. A path
+from within the export is only ever a key into the list, so no path leads out.
 """
 
 import asyncio
@@ -13,16 +13,22 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TypeVar
 
-from hearth.core.imports.foreign import Loss
-from hearth.core.ports.imports import FileLost, SourceFailed
-from hearth.store.imports.entries import MOST_FILES, Container, Entry, inside, printable
-from hearth.store.imports.folders import Folder, open_plain
-from hearth.store.imports.zips import Zip
+from hearth.core.imports.foreign import ImportLoss
+from hearth.core.imports.ports import FileUnavailableError, ImportSourceError
+from hearth.store.imports.entries import (
+    MAX_FILES,
+    ArchiveContainer,
+    ArchiveEntry,
+    printable_filename,
+    safe_join,
+)
+from hearth.store.imports.folders import FolderContainer, open_regular_file
+from hearth.store.imports.zips import ZipContainer
 
-MOST_NAMED = 200
+MAX_NAMED_LOSSES = 200
 """Maximum files that are named as losses. Further ones are only counted."""
 
-_MOST_NAME_CHARS = 100_000_000
+_MAX_NAME_CHARS = 100_000_000
 """Maximum characters in the names of all files together."""
 
 _BATCH_BYTES = 1 << 20
@@ -31,110 +37,116 @@ _BATCH_BYTES = 1 << 20
 _CODE_PAGES = "utf-8", "cp850", "cp852", "cp866", "cp857", "cp1252", "cp932", "gbk", "cp949", "big5"
 """Encodings of names in old zip files. Such a name is listed as if it were in code page 437."""
 
-_CLUTTER = frozenset({".DS_Store", "Thumbs.db", "desktop.ini"})
+_JUNK_FILES = frozenset({".DS_Store", "Thumbs.db", "desktop.ini"})
 
 T = TypeVar("T")
 
 
-class Archive:
-    """The files of one export. All methods but `file` block, and any thread may call them."""
+class ImportArchive:
+    """The files of one export. All methods but `stream` block, and any thread may call them."""
 
     def __init__(self, path: Path) -> None:
-        """List the files at `path`. Raises `SourceFailed`."""
-        self.path, self.name = path, printable(path.name)
-        self.entries: list[Entry] = []
+        """List the files at `path`. Raises `ImportSourceError`."""
+        self.path, self.name = path, printable_filename(path.name)
+        self.entries: list[ArchiveEntry] = []
         """All plain files, in the order of their names."""
-        self.losses: list[Loss] = []
+        self.losses: list[ImportLoss] = []
         """Links, special files, names that lead out, and the tear of a zip."""
-        self._by_key: dict[int, Entry] = {}
-        self._twins: dict[str, Entry] = {}
+        self._by_key: dict[int, ArchiveEntry] = {}
+        self._collisions: dict[str, ArchiveEntry] = {}
         """Files whose names differ from an earlier one only in letter case or normal form."""
-        self._container = _container(path)
+        self._container = _open_container(path)
         try:
-            self._list()
+            self._build_index()
         except BaseException:
             self.close()
             raise
-        folders = {each.folder for each in self.entries if each.name.lower().endswith(".json")}
-        self.top = min(folders, key=lambda name: (len(name), name), default="")
+        folders = {entry.folder for entry in self.entries if entry.name.lower().endswith(".json")}
+        self.root = min(folders, key=lambda name: (len(name), name), default="")
         """The outermost folder with a JSON file. Folders that only wrap the export end here."""
 
-    def find(self, path: str, folder: str | None = None) -> Entry | None:
+    def find(self, path: str, folder: str | None = None) -> ArchiveEntry | None:
         """Return the file at `path`, seen from `folder` or else from the export's top.
 
         Letter case, Unicode's normal form, and `\\` in place of `/` do not matter.
         """
-        folder = self.top if folder is None else folder
-        for spelling in spellings(path):
-            name = inside(spelling, folder)
+        folder = self.root if folder is None else folder
+        for spelling in encoding_variants(path):
+            name = safe_join(spelling, folder)
             if name is None:
                 continue
-            key = folded(name)
-            entry = self._twins.get(name) or self._by_key.get(hash(key))
-            if entry and folded(entry.name) == key:
+            key = fold_filename(name)
+            entry = self._collisions.get(name) or self._by_key.get(hash(key))
+            if entry and fold_filename(entry.name) == key:
                 return entry
         return None
 
-    def read(self, entry: Entry) -> Iterator[bytes]:
-        """Yield a file as far as it is whole. Then raise `FileLost` if more is missing."""
+    def read(self, entry: ArchiveEntry) -> Iterator[bytes]:
+        """Yield a file as far as it is whole.
+
+        Then raise `FileUnavailableError` if more is missing.
+        """
         return self._container.read(entry)
 
-    def read_all(self, entry: Entry, most_bytes: int) -> bytes:
-        """Return the content of a small file. Raises `FileLost`."""
-        return b"".join(self._batches(entry, most_bytes))
+    def read_all(self, entry: ArchiveEntry, max_bytes: int) -> bytes:
+        """Return the content of a small file. Raises `FileUnavailableError`."""
+        return b"".join(self._batches(entry, max_bytes))
 
-    def file(self, entry: Entry | None, most_bytes: int) -> AsyncIterator[bytes]:
-        """Yield a file without blocking the event loop. Raises `FileLost`, also for no file."""
-        return in_thread(self._batches(entry, most_bytes))
+    def stream(self, entry: ArchiveEntry | None, max_bytes: int) -> AsyncIterator[bytes]:
+        """Yield a file without blocking the event loop.
+
+        Raises `FileUnavailableError`, also for no file.
+        """
+        return iterate_in_thread(self._batches(entry, max_bytes))
 
     def close(self) -> None:
         """Close the files that are open."""
         self._container.close()
 
-    def _batches(self, entry: Entry | None, most_bytes: int) -> Iterator[bytes]:
+    def _batches(self, entry: ArchiveEntry | None, max_bytes: int) -> Iterator[bytes]:
         if entry is None:
-            raise FileLost("file_not_in_export")
-        if entry.size > most_bytes:
-            raise FileLost("file_too_large")
+            raise FileUnavailableError("file_not_in_export")
+        if entry.size > max_bytes:
+            raise FileUnavailableError("file_too_large")
         batch = bytearray()
-        for piece in self.read(entry):
-            most_bytes -= len(piece)
-            if most_bytes < 0:
-                raise FileLost("file_too_large")
-            batch += piece
+        for chunk in self.read(entry):
+            max_bytes -= len(chunk)
+            if max_bytes < 0:
+                raise FileUnavailableError("file_too_large")
+            batch += chunk
             if len(batch) >= _BATCH_BYTES:
                 yield bytes(batch)
                 batch.clear()
         if batch:
             yield bytes(batch)
 
-    def _list(self) -> None:
+    def _build_index(self) -> None:
         chars = unnamed = 0
-        for count, found in enumerate(self._container.entries(), 1):
-            if count > MOST_FILES or chars > _MOST_NAME_CHARS:
-                raise SourceFailed("export_has_too_many_files", self.name)
-            if isinstance(found, Entry):
-                chars += len(found.name)
-                if not _is_clutter(found):
-                    self.entries.append(found)
-            elif len(self.losses) < MOST_NAMED or found.reason == "zip_torn":
-                self.losses.append(found)
+        for count, item in enumerate(self._container.entries(), 1):
+            if count > MAX_FILES or chars > _MAX_NAME_CHARS:
+                raise ImportSourceError("export_has_too_many_files", self.name)
+            if isinstance(item, ArchiveEntry):
+                chars += len(item.name)
+                if not _is_junk(item):
+                    self.entries.append(item)
+            elif len(self.losses) < MAX_NAMED_LOSSES or item.reason == "zip_torn":
+                self.losses.append(item)
             else:
                 unnamed += 1
         if unnamed:
-            self.losses.append(Loss(reason="file_not_plain", count=unnamed))
+            self.losses.append(ImportLoss(reason="file_not_plain", count=unnamed))
         self.entries.sort(key=lambda entry: entry.name)
         for entry in self.entries:
-            if self._by_key.setdefault(hash(folded(entry.name)), entry) is not entry:
-                self._twins[entry.name] = entry
+            if self._by_key.setdefault(hash(fold_filename(entry.name)), entry) is not entry:
+                self._collisions[entry.name] = entry
 
 
-def folded(name: str) -> str:
+def fold_filename(name: str) -> str:
     """Return the form of a name that is equal for all letter cases and normal forms."""
     return unicodedata.normalize("NFC", name).casefold()
 
 
-def spellings(name: str) -> Iterator[str]:
+def encoding_variants(name: str) -> Iterator[str]:
     """Yield a name, and then the forms in which old zip programs would have listed it."""
     yield name
     if not name.isascii():
@@ -143,33 +155,37 @@ def spellings(name: str) -> Iterator[str]:
                 yield name.encode(page).decode("cp437")
 
 
-async def in_thread(items: Iterator[T], threads: Executor | None = None) -> AsyncIterator[T]:
+async def iterate_in_thread(
+    items: Iterator[T], threads: Executor | None = None
+) -> AsyncIterator[T]:
     """Yield the items of a blocking iterator. Each step runs in a thread."""
     boxed, loop = ((item,) for item in items), asyncio.get_running_loop()
     while box := await loop.run_in_executor(threads, next, boxed, None):
         yield box[0]
 
 
-def _container(path: Path) -> Container:
+def _open_container(path: Path) -> ArchiveContainer:
     try:
         if path.is_dir() and not path.is_symlink():
-            return Folder(path)
-        file = open_plain(path)
+            return FolderContainer(path)
+        file = open_regular_file(path)
         try:
             start = os.read(file, 2)
         finally:
             os.close(file)
         if start == b"PK":
-            return Zip(path)
+            return ZipContainer(path)
     except FileNotFoundError:
-        raise SourceFailed("export_missing", printable(path.name)) from None
+        raise ImportSourceError("export_missing", printable_filename(path.name)) from None
     except OSError:
-        raise SourceFailed("export_unreadable", printable(path.name)) from None
+        raise ImportSourceError("export_unreadable", printable_filename(path.name)) from None
     # DiscordChatExporter puts the files of a channel into a folder beside it.
-    return Folder(path.parent, frozenset({path.name, f"{path.name}_Files"}))
+    return FolderContainer(path.parent, frozenset({path.name, f"{path.name}_Files"}))
 
 
-def _is_clutter(entry: Entry) -> bool:
+def _is_junk(entry: ArchiveEntry) -> bool:
     """Return whether a file manager has added this file."""
     filename = entry.filename
-    return filename in _CLUTTER or filename.startswith("._") or entry.name.startswith("__MACOSX/")
+    return (
+        filename in _JUNK_FILES or filename.startswith("._") or entry.name.startswith("__MACOSX/")
+    )

@@ -6,21 +6,21 @@ from typing import Protocol
 
 from msgspec import Struct
 
-from hearth.core.imports.foreign import Loss
+from hearth.core.imports.foreign import ImportLoss
 
-PIECE_BYTES = 64 << 10
+CHUNK_BYTES = 64 << 10
 """Bytes that one read returns at most. Decoding them takes well under a millisecond."""
 
-MOST_FILES = 500_000
+MAX_FILES = 500_000
 """Maximum files per export. Listing one takes about 400 bytes of memory, or 900 in a zip."""
 
-MOST_DEPTH = 32
+MAX_DEPTH = 32
 """Maximum number of nested folders."""
 
 _ROOTED = re.compile(r"/|[A-Za-z]:(/|$)")
 
 
-class Entry(Struct, frozen=True, gc=False):
+class ArchiveEntry(Struct, frozen=True, gc=False):
     """A plain file of an export. `name` is its path from the top, with `/` between the parts."""
 
     name: str
@@ -37,15 +37,18 @@ class Entry(Struct, frozen=True, gc=False):
         return self.name.rpartition("/")[2]
 
 
-class Container(Protocol):
+class ArchiveContainer(Protocol):
     """A folder or a zip file. Several threads can read at once."""
 
-    def entries(self) -> Iterator[Entry | Loss]:
-        """Yield each plain file, and a loss for anything else. Raises `SourceFailed`."""
+    def entries(self) -> Iterator[ArchiveEntry | ImportLoss]:
+        """Yield each plain file, and a loss for anything else. Raises `ImportSourceError`."""
         ...
 
-    def read(self, entry: Entry) -> Iterator[bytes]:
-        """Yield the content as far as it is whole. Then raise `FileLost` if more is missing."""
+    def read(self, entry: ArchiveEntry) -> Iterator[bytes]:
+        """Yield the content as far as it is whole.
+
+        Then raise `FileUnavailableError` if more is missing.
+        """
         ...
 
     def close(self) -> None:
@@ -53,7 +56,7 @@ class Container(Protocol):
         ...
 
 
-def inside(path: str, folder: str = "") -> str | None:
+def safe_join(path: str, folder: str = "") -> str | None:
     """Return the name that `path` has, seen from `folder`. Return None if the path leads out."""
     path = path.replace("\\", "/")
     if _ROOTED.match(path) or "\0" in path:
@@ -69,6 +72,6 @@ def inside(path: str, folder: str = "") -> str | None:
     return "/".join(parts)
 
 
-def printable(name: str) -> str:
+def printable_filename(name: str) -> str:
     """Return a file's name as text that any screen and any database takes."""
     return "".join(each if each.isprintable() else "\ufffd" for each in name[-300:])

@@ -14,20 +14,20 @@ from hearth.core.imports.foreign import (
     ForeignGuild,
     ForeignMember,
     ForeignMessage,
-    Loss,
-    Survey,
+    ImportLoss,
+    SourceSurvey,
 )
-from hearth.store.imports.archive import MOST_NAMED, Archive, in_thread
-from hearth.store.imports.entries import Entry, printable
-from hearth.store.imports.json_lists import JsonList
+from hearth.store.imports.archive import MAX_NAMED_LOSSES, ImportArchive, iterate_in_thread
+from hearth.store.imports.entries import ArchiveEntry, printable_filename
+from hearth.store.imports.json_lists import JsonListReader
 
-PAGE = 200
+PAGE_SIZE = 200
 """Messages, threads or members per page. One step in a thread takes a few milliseconds."""
 
 T = TypeVar("T")
 
 
-class Tally:
+class FileLossTracker:
     """Counts losses by reason and subject."""
 
     def __init__(self) -> None:
@@ -40,20 +40,20 @@ class Tally:
             return
         if (reason, subject) not in self._counts:
             self._subjects[reason] += 1
-            if self._subjects[reason] > MOST_NAMED:
+            if self._subjects[reason] > MAX_NAMED_LOSSES:
                 subject = ""
         self._counts[reason, subject] += count
 
-    def add_damage(self, entry: Entry, items: JsonList[Any]) -> None:
+    def add_damage(self, entry: ArchiveEntry, items: JsonListReader[Any]) -> None:
         """Count everything that was wrong with a file that has been read."""
-        self.add("json_torn", entry.name, items.torn)
+        self.add("json_torn", entry.name, items.truncated)
         self.add("json_items_damaged", entry.name, items.skipped)
-        self.add("json_encoding_guessed", entry.name, items.text.guessed)
+        self.add("json_encoding_guessed", entry.name, items.text.used_fallback)
 
-    def losses(self) -> list[Loss]:
+    def to_list(self) -> list[ImportLoss]:
         """Return all losses so far."""
         return [
-            Loss(reason=reason, subject=printable(subject), count=count)
+            ImportLoss(reason=reason, subject=printable_filename(subject), count=count)
             for (reason, subject), count in self._counts.items()
         ]
 
@@ -65,86 +65,90 @@ class FileSource(ABC):
     a thread, in short steps that can be cancelled.
     """
 
-    def __init__(self, archive: Archive) -> None:
+    def __init__(self, archive: ImportArchive) -> None:
         self._archive = archive
-        self._tally = Tally()
+        self._losses = FileLossTracker()
         """The losses that the index has found."""
         self._guild: ForeignGuild | None = None
         self._threads: list[ForeignChannel] = []
         self._members: list[ForeignMember] = []
-        self._untold: list[Loss] = []
-        self._thread = ThreadPoolExecutor(1, "import")
+        self._unreported: list[ImportLoss] = []
+        self._executor = ThreadPoolExecutor(1, "import")
         """Each further thread would compete with the event loop, and keep a heap of its own."""
-        self._indexing = asyncio.Lock()
+        self._index_lock = asyncio.Lock()
 
     @abstractmethod
-    def _index(self) -> Iterator[None]:
+    def _build_index(self) -> Iterator[None]:
         """Fill `_guild`, `_threads` and `_members`. Yield after each short step."""
 
     @abstractmethod
-    def _read(self, channel_id: int, after: int, tally: Tally) -> Iterator[ForeignMessage]:
+    def _read_messages(
+        self, channel_id: int, after: int, losses: FileLossTracker
+    ) -> Iterator[ForeignMessage]:
         """Yield the messages with IDs above `after` in ascending order, and count their losses."""
 
-    async def survey(self) -> Survey:
+    async def survey(self) -> SourceSurvey:
         """Return what an import would bring, and what it would leave out."""
-        guild, tally = await self.guild(), Tally()
-        survey = Survey(guild=guild, threads=len(self._threads), members=len(self._members))
-        async for _ in in_thread(self._count(survey, tally), self._thread):
+        guild, losses = await self.get_guild(), FileLossTracker()
+        survey = SourceSurvey(guild=guild, threads=len(self._threads), members=len(self._members))
+        async for _ in iterate_in_thread(self._count(survey, losses), self._executor):
             pass
-        survey.losses = [*self._archive.losses, *self._tally.losses(), *tally.losses()]
+        survey.losses = [*self._archive.losses, *self._losses.to_list(), *losses.to_list()]
         return survey
 
-    async def guild(self) -> ForeignGuild:
+    async def get_guild(self) -> ForeignGuild:
         """Return the community."""
-        async with self._indexing:
+        async with self._index_lock:
             if self._guild is None:
-                async for _ in in_thread(self._index(), self._thread):
+                async for _ in iterate_in_thread(self._build_index(), self._executor):
                     pass
-                self._untold = [*self._archive.losses, *self._tally.losses()]
+                self._unreported = [*self._archive.losses, *self._losses.to_list()]
         assert self._guild
         return self._guild
 
-    async def threads(self) -> AsyncIterator[list[ForeignChannel]]:
+    async def iter_threads(self) -> AsyncIterator[list[ForeignChannel]]:
         """Yield all threads and forum posts in pages."""
-        await self.guild()
-        for page in _pages(self._threads):
+        await self.get_guild()
+        for page in _paginate(self._threads):
             yield page
 
-    async def members(self) -> AsyncIterator[list[ForeignMember]]:
+    async def iter_members(self) -> AsyncIterator[list[ForeignMember]]:
         """Yield the members in pages."""
-        await self.guild()
-        for page in _pages(self._members):
+        await self.get_guild()
+        for page in _paginate(self._members):
             yield page
 
-    async def bans(self) -> AsyncIterator[list[ForeignBan]]:
+    async def iter_bans(self) -> AsyncIterator[list[ForeignBan]]:
         """Yield nothing: these exports have no bans."""
-        for page in _pages(list[ForeignBan]()):
+        for page in _paginate(list[ForeignBan]()):
             yield page
 
-    async def messages(self, channel_id: int, after: int) -> AsyncIterator[list[ForeignMessage]]:
+    async def iter_messages(
+        self, channel_id: int, after: int
+    ) -> AsyncIterator[list[ForeignMessage]]:
         """Yield the messages of a channel or thread with IDs above `after`, in ascending pages."""
-        await self.guild()
-        pages = _pages(self._read(channel_id, after, Tally()))
-        async for page in in_thread(pages, self._thread):
+        await self.get_guild()
+        pages = _paginate(self._read_messages(channel_id, after, FileLossTracker()))
+        async for page in iterate_in_thread(pages, self._executor):
             yield page
 
-    def file(self, url: str, most_bytes: int) -> AsyncIterator[bytes]:
-        """Yield the content of a file of the export. Raises `FileLost`."""
-        return self._archive.file(self._archive.find(url, ""), most_bytes)
+    def read_file(self, url: str, max_bytes: int) -> AsyncIterator[bytes]:
+        """Yield the content of a file of the export. Raises `FileUnavailableError`."""
+        return self._archive.stream(self._archive.find(url, ""), max_bytes)
 
-    def take_losses(self) -> list[Loss]:
+    def take_losses(self) -> list[ImportLoss]:
         """Return the losses of the index, once. The survey has named those of single messages."""
-        losses, self._untold = self._untold, []
+        losses, self._unreported = self._unreported, []
         return losses
 
     async def close(self) -> None:
         """Close the export."""
-        self._thread.shutdown(wait=False, cancel_futures=True)
+        self._executor.shutdown(wait=False, cancel_futures=True)
         self._archive.close()
 
-    def _count(self, survey: Survey, tally: Tally) -> Iterator[None]:
+    def _count(self, survey: SourceSurvey, losses: FileLossTracker) -> Iterator[None]:
         for channel in [*survey.guild.channels, *self._threads]:
-            for page in _pages(self._read(channel.id, 0, tally)):
+            for page in _paginate(self._read_messages(channel.id, 0, losses)):
                 count = sum(not each.synthetic for each in page)
                 survey.messages[channel.id] = survey.messages.get(channel.id, 0) + count
                 survey.message_bytes += sum(len(each.content.encode()) for each in page)
@@ -154,7 +158,7 @@ class FileSource(ABC):
                 yield
 
 
-def _pages(items: Iterable[T]) -> Iterator[list[T]]:
+def _paginate(items: Iterable[T]) -> Iterator[list[T]]:
     rest = iter(items)
-    while page := list(islice(rest, PAGE)):
+    while page := list(islice(rest, PAGE_SIZE)):
         yield page

@@ -5,82 +5,84 @@ import stat
 from collections.abc import Iterator
 from pathlib import Path
 
-from hearth.core.imports.foreign import Loss
-from hearth.core.ports.imports import FileLost
-from hearth.store.imports.entries import MOST_DEPTH, PIECE_BYTES, Entry, printable
+from hearth.core.imports.foreign import ImportLoss
+from hearth.core.imports.ports import FileUnavailableError
+from hearth.store.imports.entries import CHUNK_BYTES, MAX_DEPTH, ArchiveEntry, printable_filename
 
 # Without O_NONBLOCK, opening a named pipe waits for a writer.
-_PLAIN = os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC
+_OPEN_FLAGS = os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC
 
 
-def open_plain(path: str | Path, folder: int | None = None) -> int:
+def open_regular_file(path: str | Path, folder: int | None = None) -> int:
     """Return a descriptor of a plain file. Raises `OSError` for links and special files."""
-    file = os.open(path, _PLAIN, dir_fd=folder)
+    file = os.open(path, _OPEN_FLAGS, dir_fd=folder)
     if not stat.S_ISREG(os.fstat(file).st_mode):
         os.close(file)
         raise OSError(f"{path} is not a plain file")
     return file
 
 
-class Folder:
+class FolderContainer:
     """A folder with everything below it. With `only`, just these names at its top count."""
 
     def __init__(self, path: Path, only: frozenset[str] | None = None) -> None:
         self._path, self._only = path, only
 
-    def entries(self) -> Iterator[Entry | Loss]:
+    def entries(self) -> Iterator[ArchiveEntry | ImportLoss]:
         """Yield each plain file, and a loss for anything else."""
-        waiting = [""]
-        while waiting:
-            folder = waiting.pop()
+        pending = [""]
+        while pending:
+            folder = pending.pop()
             try:
-                yield from self._list(folder, waiting)
+                yield from self._list(folder, pending)
             except OSError:
-                yield Loss(reason="file_unreadable", subject=printable(folder or self._path.name))
+                yield ImportLoss(
+                    reason="file_unreadable", subject=printable_filename(folder or self._path.name)
+                )
 
-    def read(self, entry: Entry) -> Iterator[bytes]:
-        """Yield the content of a file in pieces. Raises `FileLost`."""
+    def read(self, entry: ArchiveEntry) -> Iterator[bytes]:
+        """Yield the content of a file in pieces. Raises `FileUnavailableError`."""
         try:
-            folder = self._enter(entry.folder)
+            folder = self._open_directory(entry.folder)
             try:
-                file = open_plain(entry.filename, folder)
+                file = open_regular_file(entry.filename, folder)
             finally:
                 os.close(folder)
             try:
-                while piece := os.read(file, PIECE_BYTES):
-                    yield piece
+                while chunk := os.read(file, CHUNK_BYTES):
+                    yield chunk
             finally:
                 os.close(file)
         except OSError:
-            raise FileLost("file_unreadable") from None
+            raise FileUnavailableError("file_unreadable") from None
 
     def close(self) -> None:
         """Do nothing: a file is open only while it is read."""
 
-    def _list(self, folder: str, waiting: list[str]) -> Iterator[Entry | Loss]:
-        opened = self._enter(folder)
+    def _list(self, folder: str, pending: list[str]) -> Iterator[ArchiveEntry | ImportLoss]:
+        fd = self._open_directory(folder)
         try:
-            with os.scandir(opened) as found:
-                for each in found:
-                    if not folder and self._only is not None and each.name not in self._only:
+            with os.scandir(fd) as entries:
+                for entry in entries:
+                    if not folder and self._only is not None and entry.name not in self._only:
                         continue
-                    name = f"{folder}/{each.name}" if folder else each.name
-                    if each.is_file(follow_symlinks=False):
-                        yield Entry(name, each.stat(follow_symlinks=False).st_size)
-                    elif each.is_dir(follow_symlinks=False) and name.count("/") < MOST_DEPTH:
-                        waiting.append(name)
+                    name = f"{folder}/{entry.name}" if folder else entry.name
+                    if entry.is_file(follow_symlinks=False):
+                        yield ArchiveEntry(name, entry.stat(follow_symlinks=False).st_size)
+                    elif entry.is_dir(follow_symlinks=False) and name.count("/") < MAX_DEPTH:
+                        pending.append(name)
                     else:
-                        yield Loss(reason="file_not_plain", subject=printable(name))
+                        yield ImportLoss(reason="file_not_plain", subject=printable_filename(name))
         finally:
-            os.close(opened)
+            os.close(fd)
 
-    def _enter(self, folder: str) -> int:
+    def _open_directory(self, folder: str) -> int:
         """Open a folder part by part, so that a link that appeared meanwhile is not followed."""
-        opened = os.open(self._path, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
+        fd = os.open(self._path, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
         for part in folder.split("/") if folder else ():
-            outer = opened
+            outer = fd
             try:
-                opened = os.open(part, _PLAIN | os.O_DIRECTORY, dir_fd=outer)
+                fd = os.open(part, _OPEN_FLAGS | os.O_DIRECTORY, dir_fd=outer)
             finally:
                 os.close(outer)
-        return opened
+        return fd

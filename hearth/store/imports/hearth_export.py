@@ -7,9 +7,9 @@ from typing import TypeVar
 import msgspec
 from msgspec import Struct
 
+from hearth.core.guilds.channels import TEXT_CHANNELS
 from hearth.core.imports import export_format as names
-from hearth.core.imports.export_format import Manifest
-from hearth.core.imports.fitting import Losses
+from hearth.core.imports.export_format import GuildExportManifest
 from hearth.core.imports.foreign import (
     ForeignAttachment,
     ForeignBan,
@@ -17,25 +17,25 @@ from hearth.core.imports.foreign import (
     ForeignGuild,
     ForeignMember,
     ForeignMessage,
-    Loss,
-    Survey,
+    ImportLoss,
+    SourceSurvey,
 )
-from hearth.core.models.channels import TEXT_CHANNELS
-from hearth.core.ports.imports import FileLost, SourceFailed
-from hearth.core.wire import BYTE_ORDER_MARK
-from hearth.store.imports.archive import Archive, in_thread
-from hearth.store.imports.entries import Entry
+from hearth.core.imports.ports import FileUnavailableError, ImportSourceError
+from hearth.core.imports.sanitize import LossTracker
+from hearth.core.serialization import BYTE_ORDER_MARK
+from hearth.store.imports.archive import ImportArchive, iterate_in_thread
+from hearth.store.imports.entries import ArchiveEntry
 
-PAGE = 200
+PAGE_SIZE = 200
 """Maximum objects of a page."""
 
 PAGE_BYTES = 1 << 20
 """Size of JSON after which a page ends."""
 
-MOST_JSON_BYTES = 16 << 20
+MAX_JSON_BYTES = 16 << 20
 """Maximum size of a line, and of the file with the community."""
 
-_UNREADABLE = (msgspec.DecodeError, UnicodeError, RecursionError)
+_DECODE_ERRORS = (msgspec.DecodeError, UnicodeError, RecursionError)
 
 T = TypeVar("T", bound=Struct)
 
@@ -54,29 +54,31 @@ class _Forwarded(Struct):
 _decode_files = msgspec.json.Decoder(_WithFiles, strict=False).decode
 
 
-class HearthExport:
+class HearthExportSource:
     """Implements the `Source` port. It closes the archive."""
 
-    def __init__(self, archive: Archive) -> None:
+    def __init__(self, archive: ImportArchive) -> None:
         self._archive = archive
-        self._losses = Losses()
+        self._losses = LossTracker()
 
-    async def survey(self) -> Survey:
+    async def survey(self) -> SourceSurvey:
         return await asyncio.to_thread(self._survey)
 
-    async def guild(self) -> ForeignGuild:
-        return await asyncio.to_thread(self._guild)
+    async def get_guild(self) -> ForeignGuild:
+        return await asyncio.to_thread(self._read_guild)
 
-    def threads(self) -> AsyncIterator[list[ForeignChannel]]:
+    def iter_threads(self) -> AsyncIterator[list[ForeignChannel]]:
         return self._read(names.THREADS, ForeignChannel)
 
-    def members(self) -> AsyncIterator[list[ForeignMember]]:
+    def iter_members(self) -> AsyncIterator[list[ForeignMember]]:
         return self._read(names.MEMBERS, ForeignMember)
 
-    def bans(self) -> AsyncIterator[list[ForeignBan]]:
+    def iter_bans(self) -> AsyncIterator[list[ForeignBan]]:
         return self._read(names.BANS, ForeignBan)
 
-    async def messages(self, channel_id: int, after: int) -> AsyncIterator[list[ForeignMessage]]:
+    async def iter_messages(
+        self, channel_id: int, after: int
+    ) -> AsyncIterator[list[ForeignMessage]]:
         name, last = names.messages_file(channel_id), 0
         async for page in self._read(name, ForeignMessage):
             kept: list[ForeignMessage] = []
@@ -88,18 +90,18 @@ class HearthExport:
             if kept:
                 yield kept
 
-    def file(self, url: str, most_bytes: int) -> AsyncIterator[bytes]:
-        return self._archive.file(self._archive.find(url), most_bytes)
+    def read_file(self, url: str, max_bytes: int) -> AsyncIterator[bytes]:
+        return self._archive.stream(self._archive.find(url), max_bytes)
 
-    def take_losses(self) -> list[Loss]:
+    def take_losses(self) -> list[ImportLoss]:
         return self._losses.take()
 
     async def close(self) -> None:
         await asyncio.to_thread(self._archive.close)
 
     async def _read(self, name: str, kind: type[T]) -> AsyncIterator[list[T]]:
-        losses = Losses()  # The thread counts here, and the event loop in `_losses`.
-        async for page in in_thread(self._pages(name, kind, losses)):
+        losses = LossTracker()  # The thread counts here, and the event loop in `_losses`.
+        async for page in iterate_in_thread(self._read_pages(name, kind, losses)):
             for loss in losses.take():
                 self._losses.add(loss.reason, loss.subject, loss.count)
             if page:
@@ -107,36 +109,36 @@ class HearthExport:
 
     # These methods block.
 
-    def _guild(self) -> ForeignGuild:
-        manifest = self._whole(names.MANIFEST, Manifest)
+    def _read_guild(self) -> ForeignGuild:
+        manifest = self._read_json(names.MANIFEST, GuildExportManifest)
         if manifest.format != names.FORMAT:
-            raise SourceFailed("export_kind_unknown", self._archive.name)
+            raise ImportSourceError("export_kind_unknown", self._archive.name)
         if manifest.version > names.VERSION:
-            raise SourceFailed("export_too_new", self._archive.name)
-        return self._whole(names.GUILD, ForeignGuild)
+            raise ImportSourceError("export_too_new", self._archive.name)
+        return self._read_json(names.GUILD, ForeignGuild)
 
-    def _whole(self, name: str, kind: type[T]) -> T:
+    def _read_json(self, name: str, kind: type[T]) -> T:
         try:
             entry = self._archive.find(name)
-            data = b"" if entry is None else self._archive.read_all(entry, MOST_JSON_BYTES)
+            data = b"" if entry is None else self._archive.read_all(entry, MAX_JSON_BYTES)
             return msgspec.json.decode(data.removeprefix(BYTE_ORDER_MARK), type=kind, strict=False)
-        except (FileLost, *_UNREADABLE):
-            raise SourceFailed("export_without_community", name) from None
+        except (FileUnavailableError, *_DECODE_ERRORS):
+            raise ImportSourceError("export_without_community", name) from None
 
-    def _survey(self) -> Survey:
-        archive, losses, guild = self._archive, Losses(), self._guild()
-        survey = Survey(guild=guild)
-        ids = [each.id for each in guild.channels if each.type in TEXT_CHANNELS]
-        for page in self._pages(names.THREADS, ForeignChannel, losses):
+    def _survey(self) -> SourceSurvey:
+        archive, losses, guild = self._archive, LossTracker(), self._read_guild()
+        survey = SourceSurvey(guild=guild)
+        ids = [channel.id for channel in guild.channels if channel.type in TEXT_CHANNELS]
+        for page in self._read_pages(names.THREADS, ForeignChannel, losses):
             survey.threads += len(page)
             ids += [each.id for each in page]
-        survey.members = sum(map(len, self._pages(names.MEMBERS, ForeignMember, losses)))
+        survey.members = sum(map(len, self._read_pages(names.MEMBERS, ForeignMember, losses)))
         for id in dict.fromkeys(ids):
             if (entry := archive.find(names.messages_file(id))) is None:
                 losses.add("export_part_missing", names.messages_file(id))
             else:
                 survey.messages[id] = 0
-                for line in self._lines(entry, losses):
+                for line in self._read_lines(entry, losses):
                     sizes = self._file_sizes(line)
                     survey.messages[id] += 1
                     survey.files += len(sizes)
@@ -144,7 +146,7 @@ class HearthExport:
                 survey.message_bytes += entry.size
         survey.stored_bytes = 0
         for entry in archive.entries:
-            name = entry.name.removeprefix(archive.top).removeprefix("/")
+            name = entry.name.removeprefix(archive.root).removeprefix("/")
             if name.startswith(names.FILES):
                 survey.stored_bytes += entry.size
             elif name.startswith(names.SETTINGS):
@@ -155,38 +157,40 @@ class HearthExport:
     def _file_sizes(self, line: bytes) -> list[int]:
         """Return the sizes of a message's files. The import counts a shared file each time too."""
         try:
-            told = _decode_files(line.removeprefix(BYTE_ORDER_MARK))
-        except _UNREADABLE:
+            message = _decode_files(line.removeprefix(BYTE_ORDER_MARK))
+        except _DECODE_ERRORS:
             return []  # The import reports this line.
-        files = (told.message_snapshots[0].message if told.message_snapshots else told).attachments
-        entries = (self._archive.find(each.url) for each in files if each.url)
-        return [each.size for each in entries if each is not None]
+        files = (
+            message.message_snapshots[0].message if message.message_snapshots else message
+        ).attachments
+        entries = (self._archive.find(file.url) for file in files if file.url)
+        return [entry.size for entry in entries if entry is not None]
 
-    def _pages(self, name: str, kind: type[T], losses: Losses) -> Iterator[list[T]]:
+    def _read_pages(self, name: str, kind: type[T], losses: LossTracker) -> Iterator[list[T]]:
         """Yield the objects of a file in pages. The last page can be empty."""
         entry, decode = self._archive.find(name), msgspec.json.Decoder(kind, strict=False).decode
         page, size = list[T](), 0
-        for line in () if entry is None else self._lines(entry, losses):
+        for line in () if entry is None else self._read_lines(entry, losses):
             try:
                 page.append(decode(line.removeprefix(BYTE_ORDER_MARK)))
-            except _UNREADABLE:
+            except _DECODE_ERRORS:
                 losses.add("export_line_unreadable", name)
-            if (size := size + len(line)) >= PAGE_BYTES or len(page) == PAGE:
+            if (size := size + len(line)) >= PAGE_BYTES or len(page) == PAGE_SIZE:
                 yield page
                 page, size = [], 0
         yield page
 
-    def _lines(self, entry: Entry, losses: Losses) -> Iterator[bytes]:
+    def _read_lines(self, entry: ArchiveEntry, losses: LossTracker) -> Iterator[bytes]:
         """Yield the lines of a file that are not blank. A line that is too long is cut."""
-        begun = bytearray()
+        partial = bytearray()
         try:
-            for piece in self._archive.read(entry):
-                first, *others = piece.split(b"\n")
-                begun += first[: max(MOST_JSON_BYTES - len(begun), 0)]
+            for chunk in self._archive.read(entry):
+                first, *others = chunk.split(b"\n")
+                partial += first[: max(MAX_JSON_BYTES - len(partial), 0)]
                 if others:
-                    yield from filter(bytes.strip, (bytes(begun), *others[:-1]))
-                    begun = bytearray(others[-1])
-        except FileLost as lost:
+                    yield from filter(bytes.strip, (bytes(partial), *others[:-1]))
+                    partial = bytearray(others[-1])
+        except FileUnavailableError as lost:
             losses.add(lost.reason, entry.name)
         else:
-            yield from filter(bytes.strip, [bytes(begun)])
+            yield from filter(bytes.strip, [bytes(partial)])

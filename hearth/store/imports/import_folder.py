@@ -21,22 +21,27 @@ from typing import TYPE_CHECKING
 import msgspec
 from msgspec import Struct
 
-from hearth.core.models.import_files import PIECE_BYTES
-from hearth.core.ports.import_folder import BadPiece, Kept, NoRoom, NoUpload
-from hearth.core.ports.imports import SourceFailed
-from hearth.store.free_space import NO_ROOM, free_bytes
-from hearth.store.imports.entries import inside, printable
+from hearth.core.imports.forms import MAX_CHUNK_BYTES
+from hearth.core.imports.ports import (
+    ImportFile,
+    ImportSourceError,
+    InvalidChunkError,
+    UnknownUploadError,
+    UploadSpaceError,
+)
+from hearth.store.free_space import NO_SPACE_ERRNOS, free_bytes
+from hearth.store.imports.entries import printable_filename, safe_join
 
 if TYPE_CHECKING:
-    from hearth.store.imports.archive import Archive
+    from hearth.store.imports.archive import ImportArchive
 
-FOLDER = "imports"
+IMPORT_FOLDER_NAME = "imports"
 """The name of the import folder in the data directory."""
 
-UPLOAD_S = 7 * 24 * 3600
+UPLOAD_TTL_S = 7 * 24 * 3600
 """Time without a piece after which an unfinished upload is deleted."""
 
-_NAME_BYTES = 200
+_MAX_NAME_BYTES = 200
 """Maximum length of an uploaded file's name. File systems take 255 bytes."""
 
 _KEY = re.compile(r"[0-9a-f]{32}")
@@ -54,168 +59,185 @@ class DiskImportFolder:
         self, data: Path, *, wall: Callable[[], float], reserve_bytes: int = 0, shared: bool = True
     ) -> None:
         self._data, self._wall, self._reserve_bytes = data, wall, reserve_bytes
-        self._folder = data / FOLDER
+        self._folder = data / IMPORT_FOLDER_NAME
         self._uploads = self._folder / ".uploads"
-        self._changing = Lock()
+        self._lock = Lock()
         self.path, self.shared = str(self._folder), shared
 
-    def room_bytes(self) -> int:
+    def available_bytes(self) -> int:
         """Return how many bytes still fit on the disk."""
         free = free_bytes(self._folder if self._folder.exists() else self._data)
         return max(0, free - self._reserve_bytes)
 
-    async def list(self) -> list[Kept]:
+    async def list(self) -> list[ImportFile]:
         """Return the exports and the unfinished uploads, the newest first."""
-        found = await asyncio.to_thread(lambda: [*self._exports(), *self._tidied()])
+        found = await asyncio.to_thread(lambda: [*self._list_exports(), *self._list_uploads()])
         return sorted(found, key=lambda each: -each.changed_at_ms)
 
-    async def begin(self, name: str, size: int, fingerprint: str) -> Kept:
-        """Return the upload of this file: a new one, or the earlier one. Raises `NoRoom`."""
-        key = hashlib.sha256(f"{name}\0{size}\0{fingerprint}".encode()).hexdigest()[:32]
-        return await asyncio.to_thread(self._change, self._begin, key, _plain_name(name), size)
+    async def begin_upload(self, name: str, size: int, fingerprint: str) -> ImportFile:
+        """Return the upload of this file: a new one, or the earlier one.
 
-    async def append(self, upload: str, offset: int, data: bytes, *, deflated: bool) -> Kept:
-        """Store a piece if it is the next one. Raises `NoUpload`, `BadPiece` and `NoRoom`."""
-        return await asyncio.to_thread(self._change, self._append, upload, offset, data, deflated)
+        Raises `UploadSpaceError`.
+        """
+        key = hashlib.sha256(f"{name}\0{size}\0{fingerprint}".encode()).hexdigest()[:32]
+        return await asyncio.to_thread(
+            self._run_locked, self._begin, key, _sanitize_filename(name), size
+        )
+
+    async def append(self, upload: str, offset: int, data: bytes, *, deflated: bool) -> ImportFile:
+        """Store a piece if it is the next one.
+
+        Raises `UnknownUploadError`, `InvalidChunkError` and `UploadSpaceError`.
+        """
+        return await asyncio.to_thread(
+            self._run_locked, self._append, upload, offset, data, deflated
+        )
 
     async def delete(self, name: str) -> bool:
         """Delete an export or an unfinished upload. Return whether it existed."""
         return await asyncio.to_thread(self._delete, name)
 
-    async def kind(self, path: str) -> str:
-        """Return "dce", "slack" or "hearth" by the content of an export. Raises `SourceFailed`."""
+    async def detect_format(self, path: str) -> str:
+        """Return "dce", "slack" or "hearth" by the content of an export.
+
+        Raises `ImportSourceError`.
+        """
         archive, kind = await self.open(path)
         archive.close()
         return kind
 
-    async def open(self, path: str) -> tuple["Archive", str]:
+    async def open(self, path: str) -> tuple["ImportArchive", str]:
         """Return an export and its kind. A relative `path` must stay in the import folder."""
         return await asyncio.to_thread(self._open, path)
 
-    def _open(self, path: str) -> tuple["Archive", str]:
-        from hearth.store.imports.archive import Archive
-        from hearth.store.imports.kinds import kind_of
+    def _open(self, path: str) -> tuple["ImportArchive", str]:
+        from hearth.store.imports.archive import ImportArchive
+        from hearth.store.imports.format_detection import detect_export_format
 
         try:
-            archive = Archive(self._place(path))
-        except SourceFailed as failure:
+            archive = ImportArchive(self._resolve_path(path))
+        except ImportSourceError as failure:
             if failure.reason == "export_missing" and not self.shared:
-                raise SourceFailed("export_on_other_node", failure.subject) from None
+                raise ImportSourceError("export_on_other_node", failure.subject) from None
             raise
         try:
-            return archive, kind_of(archive)
+            return archive, detect_export_format(archive)
         except BaseException:
             archive.close()
             raise
 
-    def _place(self, path: str) -> Path:
+    def _resolve_path(self, path: str) -> Path:
         if PurePath(path).is_absolute():
             return Path(os.path.realpath(path))
-        name = inside(path)
+        name = safe_join(path)
         if name and not name.startswith("."):
-            place = Path(os.path.realpath(self._folder), name)
-            if os.path.realpath(place) == str(place):
-                return place
-        raise SourceFailed("export_outside_folder", printable(path))
+            resolved = Path(os.path.realpath(self._folder), name)
+            if os.path.realpath(resolved) == str(resolved):
+                return resolved
+        raise ImportSourceError("export_outside_folder", printable_filename(path))
 
-    def _exports(self) -> Iterator[Kept]:
+    def _list_exports(self) -> Iterator[ImportFile]:
         with suppress(FileNotFoundError), os.scandir(self._folder) as found:
             for each in found:
-                if each.name.startswith(".") or each.name != printable(each.name):
+                if each.name.startswith(".") or each.name != printable_filename(each.name):
                     continue
                 with suppress(OSError):
-                    facts = each.stat(follow_symlinks=False)
-                    if stat.S_ISDIR(facts.st_mode) or stat.S_ISREG(facts.st_mode):
-                        size = _bytes_below(each.path) if each.is_dir() else facts.st_size
-                        at_ms = int(facts.st_mtime * 1000)
-                        yield Kept(name=each.name, size=size, received=size, changed_at_ms=at_ms)
+                    info = each.stat(follow_symlinks=False)
+                    if stat.S_ISDIR(info.st_mode) or stat.S_ISREG(info.st_mode):
+                        size = _directory_size(each.path) if each.is_dir() else info.st_size
+                        at_ms = int(info.st_mtime * 1000)
+                        yield ImportFile(
+                            name=each.name, size=size, received=size, changed_at_ms=at_ms
+                        )
 
     # Uploads
 
-    def _change(self, step: Callable[..., Kept], *arguments: object) -> Kept:
-        with self._changing:
+    def _run_locked(self, step: Callable[..., ImportFile], *arguments: object) -> ImportFile:
+        with self._lock:
             try:
                 return step(*arguments)
             except OSError as error:
-                if error.errno in NO_ROOM:
-                    raise NoRoom(PIECE_BYTES) from None
+                if error.errno in NO_SPACE_ERRNOS:
+                    raise UploadSpaceError(MAX_CHUNK_BYTES) from None
                 raise
 
-    def _begin(self, key: str, name: str, size: int) -> Kept:
-        others = [each for each in self._unfinished() if each.upload != key]
-        known = self._state(key)
-        missing = size - (known.received if known else 0)
-        if missing > self.room_bytes():
-            raise NoRoom(missing - self.room_bytes())
-        if known is None:
+    def _begin(self, key: str, name: str, size: int) -> ImportFile:
+        others = [each for each in self._scan_uploads() if each.upload != key]
+        state = self._load_upload(key)
+        missing = size - (state.received if state else 0)
+        if missing > self.available_bytes():
+            raise UploadSpaceError(missing - self.available_bytes())
+        if state is None:
             self._folder.mkdir(mode=0o700, exist_ok=True)
             self._uploads.mkdir(mode=0o700, exist_ok=True)
             (self._uploads / f"{key}.part").write_bytes(b"")
-            self._note(key, _Upload(self._free_name(name, {each.name for each in others}), size))
-        return self._finished(key)
+            self._save_manifest(
+                key, _Upload(self._unique_name(name, {other.name for other in others}), size)
+            )
+        return self._finalize_if_complete(key)
 
-    def _append(self, key: str, offset: int, data: bytes, deflated: bool) -> Kept:
-        known = self._state(key)
-        if known is None:
-            raise NoUpload
-        if offset == known.received < known.size:
-            data = _unpacked(data) if deflated else data
-            if offset + len(data) > known.size:
-                raise BadPiece
-            if len(data) > self.room_bytes():
-                raise NoRoom(known.size - offset - self.room_bytes())
+    def _append(self, key: str, offset: int, data: bytes, deflated: bool) -> ImportFile:
+        state = self._load_upload(key)
+        if state is None:
+            raise UnknownUploadError
+        if offset == state.received < state.size:
+            data = _decompress(data) if deflated else data
+            if offset + len(data) > state.size:
+                raise InvalidChunkError
+            if len(data) > self.available_bytes():
+                raise UploadSpaceError(state.size - offset - self.available_bytes())
             with (self._uploads / f"{key}.part").open("ab") as part:
                 part.write(data)
                 part.flush()
                 os.fsync(part.fileno())
-        return self._finished(key)
+        return self._finalize_if_complete(key)
 
-    def _finished(self, key: str) -> Kept:
+    def _finalize_if_complete(self, key: str) -> ImportFile:
         """Return an upload, after moving its file into the folder if the file is complete."""
-        known, part = self._state(key), self._uploads / f"{key}.part"
-        assert known
-        if known.received < known.size or not part.exists():
-            return known
-        name = self._free_name(known.name, set())
-        self._note(key, _Upload(name, known.size))
+        state, part = self._load_upload(key), self._uploads / f"{key}.part"
+        assert state
+        if state.received < state.size or not part.exists():
+            return state
+        name = self._unique_name(state.name, set())
+        self._save_manifest(key, _Upload(name, state.size))
         part.rename(self._folder / name)
-        _flush(self._folder)
-        return msgspec.structs.replace(known, name=name)
+        _fsync_directory(self._folder)
+        return msgspec.structs.replace(state, name=name)
 
-    def _state(self, key: str) -> Kept | None:
+    def _load_upload(self, key: str) -> ImportFile | None:
         """Return an upload. It is known while its part or its finished file exists."""
         try:
             if not _KEY.fullmatch(key):
                 return None
             upload = msgspec.json.decode((self._uploads / f"{key}.json").read_bytes(), type=_Upload)
             part = self._uploads / f"{key}.part"
-            facts = (part if part.exists() else self._folder / upload.name).stat()
+            info = (part if part.exists() else self._folder / upload.name).stat()
         except (FileNotFoundError, msgspec.DecodeError):
             return None
-        if not part.exists() and facts.st_size != upload.size:
+        if not part.exists() and info.st_size != upload.size:
             return None
-        return Kept(
+        return ImportFile(
             name=upload.name,
             size=upload.size,
-            received=facts.st_size,
-            changed_at_ms=int(facts.st_mtime * 1000),
+            received=info.st_size,
+            changed_at_ms=int(info.st_mtime * 1000),
             upload=key,
         )
 
-    def _unfinished(self) -> Iterator[Kept]:
+    def _scan_uploads(self) -> Iterator[ImportFile]:
         """Yield the unfinished uploads, and delete the traces of abandoned and old ones."""
         for key in {path.stem for path in self._uploads.glob("*")}:
-            known = self._state(key)
-            if known is None or known.changed_at_ms < (self._wall() - UPLOAD_S) * 1000:
-                self._forget(key)
+            state = self._load_upload(key)
+            if state is None or state.changed_at_ms < (self._wall() - UPLOAD_TTL_S) * 1000:
+                self._delete_upload(key)
             elif (self._uploads / f"{key}.part").exists():
-                yield known
+                yield state
 
-    def _tidied(self) -> tuple[Kept, ...]:
-        with self._changing:
-            return tuple(self._unfinished())
+    def _list_uploads(self) -> tuple[ImportFile, ...]:
+        with self._lock:
+            return tuple(self._scan_uploads())
 
-    def _note(self, key: str, upload: _Upload) -> None:
+    def _save_manifest(self, key: str, upload: _Upload) -> None:
         draft = self._uploads / f"{key}.draft"
         with draft.open("wb") as file:
             file.write(msgspec.json.encode(upload))
@@ -223,21 +245,21 @@ class DiskImportFolder:
             os.fsync(file.fileno())
         draft.rename(self._uploads / f"{key}.json")
 
-    def _forget(self, key: str) -> None:
-        for ending in "part", "draft", "json":
-            (self._uploads / f"{key}.{ending}").unlink(missing_ok=True)
+    def _delete_upload(self, key: str) -> None:
+        for extension in "part", "draft", "json":
+            (self._uploads / f"{key}.{extension}").unlink(missing_ok=True)
 
-    def _free_name(self, name: str, promised: set[str]) -> str:
-        stem, ending = os.path.splitext(name)
-        names = (name if number == 1 else f"{stem} ({number}){ending}" for number in count(1))
-        return next(n for n in names if n not in promised and not os.path.lexists(self._folder / n))
+    def _unique_name(self, name: str, reserved: set[str]) -> str:
+        stem, extension = os.path.splitext(name)
+        names = (name if number == 1 else f"{stem} ({number}){extension}" for number in count(1))
+        return next(n for n in names if n not in reserved and not os.path.lexists(self._folder / n))
 
     def _delete(self, name: str) -> bool:
-        with self._changing:
-            known = [self._state(path.stem) for path in self._uploads.glob("*.json")]
-            keys = [each.upload for each in known if each and each.name == name]
+        with self._lock:
+            state = [self._load_upload(path.stem) for path in self._uploads.glob("*.json")]
+            keys = [each.upload for each in state if each and each.name == name]
             for key in keys:
-                self._forget(key)
+                self._delete_upload(key)
         path = self._folder / name
         if name.startswith(".") or "/" in name or not os.path.lexists(path):
             return bool(keys)
@@ -248,31 +270,31 @@ class DiskImportFolder:
         return True
 
 
-def _plain_name(name: str) -> str:
+def _sanitize_filename(name: str) -> str:
     """Return a name that stays in the folder, and that every file system takes."""
-    name = re.sub(r'[\\/:*?"<>|\ufffd]', "_", printable(name)).strip(". ")
-    stem, ending = os.path.splitext(name)
-    stem = stem.encode()[:_NAME_BYTES].decode(errors="ignore")
-    return (stem or "export") + ending[:8]
+    name = re.sub(r'[\\/:*?"<>|\ufffd]', "_", printable_filename(name)).strip(". ")
+    stem, extension = os.path.splitext(name)
+    stem = stem.encode()[:_MAX_NAME_BYTES].decode(errors="ignore")
+    return (stem or "export") + extension[:8]
 
 
-def _unpacked(data: bytes) -> bytes:
+def _decompress(data: bytes) -> bytes:
     stream = zlib.decompressobj()
     with suppress(zlib.error):
-        piece = stream.decompress(data, PIECE_BYTES + 1)
-        if stream.eof and len(piece) <= PIECE_BYTES:
-            return piece
-    raise BadPiece
+        chunk = stream.decompress(data, MAX_CHUNK_BYTES + 1)
+        if stream.eof and len(chunk) <= MAX_CHUNK_BYTES:
+            return chunk
+    raise InvalidChunkError
 
 
-def _bytes_below(folder: str) -> int:
+def _directory_size(folder: str) -> int:
     files = (os.path.join(at, name) for at, _, names in os.walk(folder) for name in names)
-    return sum(os.lstat(each).st_size for each in files)
+    return sum(os.lstat(file).st_size for file in files)
 
 
-def _flush(folder: Path) -> None:
-    opened = os.open(folder, os.O_RDONLY)
+def _fsync_directory(folder: Path) -> None:
+    fd = os.open(folder, os.O_RDONLY)
     try:
-        os.fsync(opened)
+        os.fsync(fd)
     finally:
-        os.close(opened)
+        os.close(fd)

@@ -15,19 +15,19 @@ from typing import Any, Generic, TypeVar
 
 import msgspec
 
-from hearth.core.ports.imports import FileLost
-from hearth.store.imports.text import Text
+from hearth.core.imports.ports import FileUnavailableError
+from hearth.store.imports.text_decoding import TextDecoder
 
-MOST_VALUE_CHARS = 8 << 20
+MAX_VALUE_CHARS = 8 << 20
 """Maximum characters of one item, such as a message with all people who reacted to it."""
 
-_MOST_MEMBERS = 50
+_MAX_MEMBERS = 50
 """Maximum members of an object on each side of its long list."""
 
-_PAGE = 200
+_PAGE_SIZE = 200
 """Maximum items per page, if they are read one by one."""
 
-_GUESSES, _TAIL_CHARS = 8, 16 << 10
+_MAX_GUESSES, _TAIL_CHARS = 8, 16 << 10
 """Ends of objects that are tried in a file without indentation, and the text that has them."""
 
 _BETWEEN_OBJECTS = re.compile(r"\}\s*,\s*\{")
@@ -37,174 +37,178 @@ _LENIENT = json.JSONDecoder(strict=False, parse_constant=lambda _: None)
 T = TypeVar("T")
 
 
-class _Broken(Exception):
+class _MalformedJsonError(Exception):
     """The text at the current position is not a whole JSON value."""
 
 
-class JsonList(Generic[T]):
+class JsonListReader(Generic[T]):
     """A file that is a list of `item`s, or an object with such a list."""
 
-    def __init__(self, pieces: Iterator[bytes], item: type[T]) -> None:
-        self.text = Text(pieces)
-        self.torn = False
+    def __init__(self, chunks: Iterator[bytes], item: type[T]) -> None:
+        self.text = TextDecoder(chunks)
+        self.truncated = False
         """Whether the list ends too early. Known after the last page."""
         self.members: dict[str, Any] = {}
         """The other members of the object. Those behind the list are known after the last page."""
         self.skipped = 0
         """The number of items that were damaged, too large or of another form."""
         self._decode: Callable[[str | bytes], list[T]] = _decoder(item).decode
-        self._pieces = iter(self.text)
-        self._buffer, self._at = "", 0
+        self._chunks = iter(self.text)
+        self._buffer, self._position = "", 0
         self._indent = ""
         """The line break and the spaces before each item, if the file is indented."""
 
-    def head(self, name: str) -> dict[str, Any] | None:
+    def read_header(self, name: str) -> dict[str, Any] | None:
         """Return the members of the object before its list `name`, or None for another form."""
         return self.members if self._skip("{") and self._read_members(name) else None
 
     def pages(self) -> Iterator[list[T]]:
         """Yield the items of the list that starts here. Some pages can be empty."""
         if not self._skip("["):
-            self.torn = True
+            self.truncated = True
             return
-        self._learn_indent()
-        while (mark := self._peek()) != "]":
-            if not mark:
-                self.torn = True
+        self._detect_indent()
+        while (char := self._peek()) != "]":
+            if not char:
+                self.truncated = True
                 return
-            yield self._many() or self._singly()
+            yield self._decode_batch() or self._decode_individually()
         self._skip("]")
         if self._skip(","):
             self._read_members(None)
         self._skip("}")
         # Further text can hold further items. Reading to the end also lets a zip check its sum.
         if self._peek():
-            self.torn = True
+            self.truncated = True
 
     def _read_members(self, until: str | None) -> bool:
         """Read members of the object. Return whether the value of `until` comes next."""
-        with suppress(_Broken, RecursionError):
-            for _ in range(_MOST_MEMBERS):
+        with suppress(_MalformedJsonError, RecursionError):
+            for _ in range(_MAX_MEMBERS):
                 if self._peek() != '"':
                     break
-                key = self._value()
+                key = self._read_value()
                 if not self._skip(":"):
                     break
                 if key == until:
                     return True
-                self.members[key] = json.loads(_encoded(self._value()))
+                self.members[key] = json.loads(_encode(self._read_value()))
                 self._skip(",")
         return False
 
-    def _many(self) -> list[T]:
+    def _decode_batch(self) -> list[T]:
         """Return the whole items in the buffer, or nothing if one of them is unusual."""
-        for end in self._marked_end() if self._indent else self._guessed_ends():
+        for end in self._find_indented_end() if self._indent else self._guess_ends():
             with suppress(msgspec.DecodeError, RecursionError):
-                items = self._decode(f"[{self._buffer[self._at : end]}]")
-                self._at = end
+                items = self._decode(f"[{self._buffer[self._position : end]}]")
+                self._position = end
                 self._skip(",")
                 return items
         return []
 
-    def _marked_end(self) -> list[int]:
+    def _find_indented_end(self) -> list[int]:
         closing = self._indent + "}"
-        while (end := self._buffer.rfind(closing, self._at)) < 0:
+        while (end := self._buffer.rfind(closing, self._position)) < 0:
             if not self._grow():
                 return []
         return [end + len(closing)]
 
-    def _guessed_ends(self) -> list[int]:
+    def _guess_ends(self) -> list[int]:
         """Return the last places between two objects. Some lie within an item or a text."""
-        if len(self._buffer) - self._at < _TAIL_CHARS:
-            self._more(_TAIL_CHARS)
-        start = max(self._at, len(self._buffer) - _TAIL_CHARS)
+        if len(self._buffer) - self._position < _TAIL_CHARS:
+            self._read_more(_TAIL_CHARS)
+        start = max(self._position, len(self._buffer) - _TAIL_CHARS)
         ends = [each.start() + 1 for each in _BETWEEN_OBJECTS.finditer(self._buffer, start)]
-        return ends[::-1][:_GUESSES]
+        return ends[::-1][:_MAX_GUESSES]
 
-    def _singly(self) -> list[T]:
+    def _decode_individually(self) -> list[T]:
         """Return the next items. Each is mended if that is possible, and else skipped."""
         items: list[T] = []
-        for _ in range(_PAGE):
+        for _ in range(_PAGE_SIZE):
             if self._peek() in ("]", ""):
                 break
             try:
-                items += self._decode(_encoded([self._value()]))
+                items += self._decode(_encode([self._read_value()]))
             except (msgspec.DecodeError, RecursionError):
                 self.skipped += 1
-            except _Broken:
+            except _MalformedJsonError:
                 self.skipped += self._find_next_item()
             self._skip(",")
         return items
 
-    def _value(self) -> Any:
+    def _read_value(self) -> Any:
         while True:
             try:
-                value, end = _LENIENT.raw_decode(self._buffer, self._at)
+                value, end = _LENIENT.raw_decode(self._buffer, self._position)
             except (ValueError, RecursionError):
-                followed = self._indent and self._buffer.find(self._indent + "{", self._at) >= 0
+                followed = (
+                    self._indent and self._buffer.find(self._indent + "{", self._position) >= 0
+                )
                 if followed or not self._grow():
-                    raise _Broken from None
+                    raise _MalformedJsonError from None
             else:
                 # A number at the end of the buffer can have further digits.
                 if end < len(self._buffer) or not self._grow():
-                    self._at = end
+                    self._position = end
                     return value
 
     def _find_next_item(self) -> bool:
         """Go to the next item, and return whether there is one. If not, the list counts as torn."""
         opening = self._indent + "{"
         while self._indent:
-            if (start := self._buffer.find(opening, self._at)) >= 0:
-                self._at = start + len(self._indent)
+            if (start := self._buffer.find(opening, self._position)) >= 0:
+                self._position = start + len(self._indent)
                 return True
-            self._at = max(self._at, len(self._buffer) - len(opening))
-            if not self._more():
+            self._position = max(self._position, len(self._buffer) - len(opening))
+            if not self._read_more():
                 break
-        self._buffer, self._at, self._pieces = "", 0, iter(())
+        self._buffer, self._position, self._chunks = "", 0, iter(())
         return False
 
-    def _learn_indent(self) -> None:
-        if len(self._buffer) - self._at < 100:
-            self._more()
-        if found := re.compile(r"\r?(\n[ \t]{1,16})\{\r?\n").match(self._buffer, self._at):
+    def _detect_indent(self) -> None:
+        if len(self._buffer) - self._position < 100:
+            self._read_more()
+        if found := re.compile(r"\r?(\n[ \t]{1,16})\{\r?\n").match(self._buffer, self._position):
             self._indent = found[1]
 
     def _peek(self) -> str:
         """Return the next character that is not a space, or nothing at the end of the file."""
         while True:
-            spaces = _SPACE.match(self._buffer, self._at)
+            spaces = _SPACE.match(self._buffer, self._position)
             assert spaces
-            self._at = spaces.end()
-            if self._at < len(self._buffer) or not self._more():
-                return self._buffer[self._at : self._at + 1]
+            self._position = spaces.end()
+            if self._position < len(self._buffer) or not self._read_more():
+                return self._buffer[self._position : self._position + 1]
 
-    def _skip(self, mark: str) -> bool:
-        """Pass `mark` and the spaces before it, if it comes next."""
-        found = self._peek() == mark
-        self._at += found
-        if found and mark == ":":
+    def _skip(self, char: str) -> bool:
+        """Pass `char` and the spaces before it, if it comes next."""
+        found = self._peek() == char
+        self._position += found
+        if found and char == ":":
             self._peek()
         return found
 
     def _grow(self) -> bool:
         """Double the text that waits. Return False at the limit and at the end of the file."""
-        waiting = len(self._buffer) - self._at
-        return waiting < MOST_VALUE_CHARS and self._more(min(waiting, MOST_VALUE_CHARS - waiting))
+        buffered = len(self._buffer) - self._position
+        return buffered < MAX_VALUE_CHARS and self._read_more(
+            min(buffered, MAX_VALUE_CHARS - buffered)
+        )
 
-    def _more(self, chars: int = 0) -> bool:
+    def _read_more(self, chars: int = 0) -> bool:
         """Read more than `chars` characters if they exist. Return False at the end of the file."""
-        pieces: list[str] = []
+        chunks: list[str] = []
         try:
-            for piece in self._pieces:
-                pieces.append(piece)
-                chars -= len(piece)
+            for chunk in self._chunks:
+                chunks.append(chunk)
+                chars -= len(chunk)
                 if chars < 0:
                     break
-        except FileLost:
-            self.torn = True
-        if pieces:
-            self._buffer, self._at = "".join([self._buffer[self._at :], *pieces]), 0
-        return bool(pieces)
+        except FileUnavailableError:
+            self.truncated = True
+        if chunks:
+            self._buffer, self._position = "".join([self._buffer[self._position :], *chunks]), 0
+        return bool(chunks)
 
 
 @cache
@@ -212,6 +216,6 @@ def _decoder(item: Any) -> msgspec.json.Decoder[list[Any]]:
     return msgspec.json.Decoder(list[item], strict=False)
 
 
-def _encoded(value: Any) -> bytes:
+def _encode(value: Any) -> bytes:
     """Return a value as JSON. Half of a surrogate pair becomes a question mark."""
     return json.dumps(value, ensure_ascii=False).encode(errors="replace")

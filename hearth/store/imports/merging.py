@@ -4,30 +4,30 @@ import heapq
 from collections.abc import Callable, Iterable, Iterator
 from typing import Generic, NamedTuple, TypeVar
 
-WINDOW = 20_000
+SORT_WINDOW_SIZE = 20_000
 """Messages that are sorted in memory at once, if a file is not in ascending order."""
 
 T = TypeVar("T")
 
 
-class Run(NamedTuple, Generic[T]):
+class SortedRun(NamedTuple, Generic[T]):
     """The messages of one file with their IDs. `read` yields them in ascending order."""
 
     first_id: int
     read: Callable[[], Iterator[tuple[int, T]]]
 
 
-def merged(runs: list[Run[T]]) -> Iterator[tuple[int, T]]:
+def merge_runs(runs: list[SortedRun[T]]) -> Iterator[tuple[int, T]]:
     """Yield each ID once, from the earliest of the `runs` that has it.
 
     A file is opened only when its first message is due, so thousands of parts cost no memory.
     """
-    waiting = sorted(enumerate(runs), key=lambda each: each[1].first_id, reverse=True)
+    unopened = sorted(enumerate(runs), key=lambda each: each[1].first_id, reverse=True)
     heads: list[tuple[int, int, T, Iterator[tuple[int, T]]]] = []
     last_id = 0
-    while heads or waiting:
-        if waiting and (not heads or waiting[-1][1].first_id <= heads[0][0]):
-            rank, run = waiting.pop()
+    while heads or unopened:
+        if unopened and (not heads or unopened[-1][1].first_id <= heads[0][0]):
+            rank, run = unopened.pop()
             rest = run.read()
         else:
             id, rank, message, rest = heapq.heappop(heads)
@@ -38,12 +38,14 @@ def merged(runs: list[Run[T]]) -> Iterator[tuple[int, T]]:
             heapq.heappush(heads, (following[0], rank, following[1], rest))
 
 
-def ascending(read: Callable[[], Iterable[tuple[int, T]]], after: int) -> Iterator[tuple[int, T]]:
+def sort_in_windows(
+    read: Callable[[], Iterable[tuple[int, T]]], after: int
+) -> Iterator[tuple[int, T]]:
     """Yield the messages of an unordered file by ID. The file is read once for each window."""
     while True:
         later = (each for each in read() if each[0] > after)
-        window = heapq.nsmallest(WINDOW, later, key=lambda each: each[0])
+        window = heapq.nsmallest(SORT_WINDOW_SIZE, later, key=lambda each: each[0])
         yield from window
-        if len(window) < WINDOW:
+        if len(window) < SORT_WINDOW_SIZE:
             return
         after = window[-1][0]

@@ -14,18 +14,24 @@ from struct import Struct as Layout
 from struct import error as LayoutError  # noqa: N812
 from zipfile import BadZipFile, ZipFile, ZipInfo
 
-from hearth.core.imports.foreign import Loss
-from hearth.core.ports.imports import FileLost, SourceFailed
-from hearth.store.imports.entries import MOST_FILES, PIECE_BYTES, Entry, inside, printable
-from hearth.store.imports.folders import open_plain
+from hearth.core.imports.foreign import ImportLoss
+from hearth.core.imports.ports import FileUnavailableError, ImportSourceError
+from hearth.store.imports.entries import (
+    CHUNK_BYTES,
+    MAX_FILES,
+    ArchiveEntry,
+    printable_filename,
+    safe_join,
+)
+from hearth.store.imports.folders import open_regular_file
 
-MOST_RATIO = 300
+MAX_RATIO = 300
 """Maximum unpacked bytes per byte of the zip. Real exports reach about 50, zip bombs 1,000."""
 
 _FREE_BYTES = 64 << 20
 """Unpacked bytes that any zip may have, however small it is."""
 
-_MAX_DIRECTORY_BYTES = 400 * MOST_FILES
+_MAX_DIRECTORY_BYTES = 400 * MAX_FILES
 """Maximum size of the central directory, which `zipfile` loads into memory at once."""
 
 _ZIPFILE_ERRORS = (
@@ -55,7 +61,7 @@ _EXTRA_64, _EXTRA_UNICODE = 0x0001, 0x7075
 _IN_EXTRA = 0xFFFFFFFF
 
 
-class _Packed(Entry, frozen=True, gc=False):
+class _Packed(ArchiveEntry, frozen=True, gc=False):
     """A file in a zip. `crc` is None if the zip ends within the file."""
 
     offset: int
@@ -66,18 +72,18 @@ class _Packed(Entry, frozen=True, gc=False):
     """None if the file was found without the central directory."""
 
 
-class Zip:
+class ZipContainer:
     """A zip file. If its end is missing, the files before the tear can still be read."""
 
     def __init__(self, path: Path) -> None:
-        self._name = printable(path.name)
-        self._file = open(open_plain(path), "rb", buffering=0)  # noqa: SIM115
+        self._name = printable_filename(path.name)
+        self._file = open(open_regular_file(path), "rb", buffering=0)  # noqa: SIM115
         self._size = os.fstat(self._file.fileno()).st_size
-        self._most_bytes = _FREE_BYTES + MOST_RATIO * self._size
+        self._most_bytes = _FREE_BYTES + MAX_RATIO * self._size
         self._zipfile: ZipFile | None = None
 
-    def entries(self) -> Iterator[Entry | Loss]:
-        """Yield each plain file, and a loss for anything else. Raises `SourceFailed`."""
+    def entries(self) -> Iterator[ArchiveEntry | ImportLoss]:
+        """Yield each plain file, and a loss for anything else. Raises `ImportSourceError`."""
         self._zipfile = self._open_intact()
         size = packed = 0
         try:
@@ -86,19 +92,22 @@ class Zip:
                     size, packed = size + found.size, packed + found.packed
                     # More packed bytes than the zip has: its files overlap.
                     if size > self._most_bytes or packed > self._size:
-                        raise SourceFailed("zip_too_dense", self._name)
+                        raise ImportSourceError("zip_too_dense", self._name)
                 if found is not None:
                     yield found
         except LayoutError:
-            yield Loss(reason="zip_torn", subject=self._name)
+            yield ImportLoss(reason="zip_torn", subject=self._name)
 
-    def read(self, entry: Entry) -> Iterator[bytes]:
-        """Yield the content as far as it is whole. Then raise `FileLost` if more is missing."""
+    def read(self, entry: ArchiveEntry) -> Iterator[bytes]:
+        """Yield the content as far as it is whole.
+
+        Then raise `FileUnavailableError` if more is missing.
+        """
         assert isinstance(entry, _Packed)
         position = 0
         if self._zipfile and entry.info:
             with suppress(*_ZIPFILE_ERRORS), self._zipfile.open(entry.info) as file:
-                while piece := file.read(PIECE_BYTES):
+                while piece := file.read(CHUNK_BYTES):
                     position += len(piece)
                     yield piece
                 if position == entry.size:
@@ -115,16 +124,16 @@ class Zip:
             for piece in (each for each, _ in _inflated(pieces)) if entry.deflated else pieces:
                 size += len(piece)
                 if size > entry.size:
-                    raise FileLost("file_damaged")
+                    raise FileUnavailableError("file_damaged")
                 crc = zlib.crc32(piece, crc)
                 if size > position:
                     yield piece[position - size :]
         except (LayoutError, zlib.error):
-            raise FileLost("file_damaged") from None
+            raise FileUnavailableError("file_damaged") from None
         except (OSError, ValueError):
-            raise FileLost("file_unreadable") from None
+            raise FileUnavailableError("file_unreadable") from None
         if (size, crc) != (entry.size, entry.crc):
-            raise FileLost("file_damaged")
+            raise FileUnavailableError("file_damaged")
 
     def close(self) -> None:
         """Close the zip file."""
@@ -136,7 +145,7 @@ class Zip:
         return os.pread(self._file.fileno(), count, offset) if 0 <= offset < self._size else b""
 
     def _pieces(self, start: int, end: int) -> Iterator[bytes]:
-        while start < end and (piece := self._at(start, min(PIECE_BYTES, end - start))):
+        while start < end and (piece := self._at(start, min(CHUNK_BYTES, end - start))):
             start += len(piece)
             yield piece
 
@@ -162,15 +171,15 @@ class Zip:
         start, end = directory
         # zipfile has no limits of its own, and ignores the entry count that the archive declares.
         counts = (piece.count(_CENTRAL_MARK) for piece in self._pieces(start, end))
-        if end - start > _MAX_DIRECTORY_BYTES or sum(counts) > MOST_FILES:
-            raise SourceFailed("export_has_too_many_files", self._name)
+        if end - start > _MAX_DIRECTORY_BYTES or sum(counts) > MAX_FILES:
+            raise ImportSourceError("export_has_too_many_files", self._name)
         try:
             # Latin-1 preserves the bytes of each name for `_name`.
             return ZipFile(self._file, metadata_encoding="latin-1")
         except _ZIPFILE_ERRORS:
             return None
 
-    def _listed(self, archive: ZipFile) -> Iterator[Entry | Loss | None]:
+    def _listed(self, archive: ZipFile) -> Iterator[ArchiveEntry | ImportLoss | None]:
         """Yield the files in the central directory."""
         for info in archive.infolist():
             raw = info.orig_filename.encode("utf-8" if info.flag_bits & _UTF8_NAME else "latin-1")
@@ -179,9 +188,9 @@ class Zip:
                 extent = info.file_size, info.header_offset, info.compress_size
                 yield self._entry(name, info.flag_bits, info.compress_type, *extent, info.CRC, info)
             else:
-                yield Loss(reason="file_not_plain", subject=printable(name))
+                yield ImportLoss(reason="file_not_plain", subject=printable_filename(name))
 
-    def _scanned(self) -> Iterator[Entry | Loss | None]:
+    def _scanned(self) -> Iterator[ArchiveEntry | ImportLoss | None]:
         """Yield the files of a zip without a directory, by walking from header to header."""
         at = 0
         while (head := self._at(at, _LOCAL.size)).startswith(MARK):
@@ -198,7 +207,7 @@ class Zip:
                 end = self._next_header(start + packed)
             if start + packed > self._size:
                 packed, crc = max(0, self._size - start), None
-                size = min(size, packed * MOST_RATIO)
+                size = min(size, packed * MAX_RATIO)
             yield self._entry(name, flags, method, size, at, packed, crc)
             at = end
         if not head.startswith(_CENTRAL_MARK):
@@ -211,7 +220,7 @@ class Zip:
             for piece, packed in _inflated(self._pieces(start, self._size)):  # noqa: B007
                 size += len(piece)
                 if size > self._most_bytes:
-                    raise SourceFailed("zip_too_dense", self._name)
+                    raise ImportSourceError("zip_too_dense", self._name)
         except zlib.error:
             packed = None
         if packed is None:
@@ -235,17 +244,17 @@ class Zip:
         packed: int,
         crc: int | None,
         info: ZipInfo | None = None,
-    ) -> Entry | Loss | None:
+    ) -> ArchiveEntry | ImportLoss | None:
         """Return a file under a name within the export, or None for a folder."""
         if name.endswith(("/", "\\")):
             return None
         if flags & _ENCRYPTED:
-            raise SourceFailed("zip_encrypted", self._name)
+            raise ImportSourceError("zip_encrypted", self._name)
         if method not in (_STORED, _DEFLATED):
-            raise SourceFailed("zip_method_unknown", self._name)
+            raise ImportSourceError("zip_method_unknown", self._name)
         # Some programs start every name with a slash.
-        if not (safe := inside(name.lstrip("/\\"))):
-            return Loss(reason="file_not_plain", subject=printable(name))
+        if not (safe := safe_join(name.lstrip("/\\"))):
+            return ImportLoss(reason="file_not_plain", subject=printable_filename(name))
         return _Packed(safe, size, at, packed, method == _DEFLATED, crc, info)
 
 
@@ -255,7 +264,7 @@ def _inflated(pieces: Iterator[bytes]) -> Iterator[tuple[bytes, int | None]]:
     for packed in pieces:
         taken += len(packed)
         while True:
-            piece = stream.decompress(packed, PIECE_BYTES)
+            piece = stream.decompress(packed, CHUNK_BYTES)
             if stream.eof:
                 yield piece, taken - len(stream.unused_data)
                 return
@@ -280,7 +289,7 @@ def _widened(extra: dict[int, bytes], *numbers: int) -> list[int]:
     """Return the numbers of a header, with those of more than 32 bits from its extra field."""
     data = extra.get(_EXTRA_64, b"")
     wide = (int.from_bytes(data[at : at + 8], "little") for at in range(0, len(data), 8))
-    return [next(wide, each) if each == _IN_EXTRA else each for each in numbers]
+    return [next(wide, number) if number == _IN_EXTRA else number for number in numbers]
 
 
 def _name(raw: bytes, extra: dict[int, bytes]) -> str:

@@ -1,1 +1,1 @@
-"""The message log on LMDB: `log` is its port, the other files are its parts."""
+"""The message log on LMDB. Start with `log.py`."""

@@ -6,16 +6,16 @@ from typing import Any
 
 import lmdb
 
-from hearth.core.models.messages import Message
-from hearth.core.ports.message_log import Kind
-from hearth.core.record import verify
-from hearth.store.messages.journal import journal_row
+from hearth.core.messages.log import EntryKind
+from hearth.core.messages.models import Message
+from hearth.core.messages.record import verify_checksum
+from hearth.store.messages.journal import decode_journal_row
 
 _key = struct.Struct(">QQ")
 _number = struct.Struct(">Q")
 
 
-def faults(
+def check_integrity(
     txn: "lmdb.Transaction[bytes]",
     messages: Any,
     journal: Any,
@@ -29,10 +29,10 @@ def faults(
     """
     with txn.cursor(messages) as cursor:
         for key, value in cursor.iternext():
-            yield from _record_faults(key, value, decode)
+            yield from _check_record(key, value, decode)
     with txn.cursor(purged) as cursor:
-        gone = {_number.unpack(key)[0] for key in cursor.iternext(values=False)}
-    done: dict[tuple[int, int], int] = {}
+        purged_ids = {_number.unpack(key)[0] for key in cursor.iternext(values=False)}
+    last_kinds: dict[tuple[int, int], int] = {}
     with txn.cursor(journal) as cursor:
         last = _number.unpack(cursor.key())[0] if cursor.last() else 0
         expected = 0
@@ -44,28 +44,28 @@ def faults(
             if n <= last - tail_rows:
                 continue
             try:
-                entries = journal_row(value)
+                entries = decode_journal_row(value)
             except ValueError as error:
                 yield f"Journal row {n} cannot be read: {error}."
                 continue
             for kind, channel, id in entries:
-                done[channel, id] = kind
-    for (channel, id), kind in done.items():
-        there = txn.get(_key.pack(channel, id), db=messages) is not None
-        if there and kind == Kind.DELETE:
+                last_kinds[channel, id] = kind
+    for (channel, id), kind in last_kinds.items():
+        exists = txn.get(_key.pack(channel, id), db=messages) is not None
+        if exists and kind == EntryKind.DELETE:
             yield f"Message {id} of channel {channel} exists, but the journal deleted it."
-        elif not there and kind != Kind.DELETE and channel not in gone:
+        elif not exists and kind != EntryKind.DELETE and channel not in purged_ids:
             yield f"Message {id} of channel {channel} is lost, but the journal has it."
 
 
-def _record_faults(key: bytes, value: bytes, decode: Callable[[bytes], Message]) -> Iterator[str]:
+def _check_record(key: bytes, value: bytes, decode: Callable[[bytes], Message]) -> Iterator[str]:
     """Yield what is wrong with one message."""
     if len(key) != _key.size:
         yield f"The key {key.hex()} belongs to no message."
         return
     channel, id = _key.unpack(key)
     try:
-        message = decode(verify(key, value))
+        message = decode(verify_checksum(key, value))
     except ValueError as error:
         yield f"Message {id} of channel {channel} cannot be read: {error}."
         return

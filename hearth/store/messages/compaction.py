@@ -14,10 +14,10 @@ from pathlib import Path
 import lmdb
 import msgspec
 
-from hearth.core.ports.failures import Unusable
+from hearth.core.ports.errors import StorageOpenError
 from hearth.store.messages import rewrite, swap
-from hearth.store.messages.tables import Tables
-from hearth.store.messages.writer import Writer
+from hearth.store.messages.tables import LogTables
+from hearth.store.messages.writer import LogWriter
 
 MAX_FINAL_KEYS = 500
 """Changed rows that may be left for the last step, during which new messages wait."""
@@ -28,11 +28,13 @@ MAX_ROUNDS = 50
 KEYS_PER_LINE = 2_000
 
 
-async def compact(writer: Writer, reserve_bytes: int, switched: Callable[[Tables], None]) -> None:
-    """Compact the log of a running writer. `switched` gets the new tables on the event loop.
+async def compact(
+    writer: LogWriter, reserve_bytes: int, on_switch: Callable[[LogTables], None]
+) -> None:
+    """Compact the log of a running writer. `on_switch` gets the new tables on the event loop.
 
-    A process copies all rows, then the rows that have changed meanwhile. Raises `StorageFull`,
-    `Unusable`, OSError, lmdb.Error.
+    A process copies all rows, then the rows that have changed meanwhile. Raises `StorageFullError`,
+    `StorageOpenError`, OSError, lmdb.Error.
     """
     loop, old = asyncio.get_running_loop(), writer.tables
 
@@ -40,18 +42,18 @@ async def compact(writer: Writer, reserve_bytes: int, switched: Callable[[Tables
         with rewrite.open_target(stage, old.map_size_bytes) as env:
             rewrite.copy_keys(old.env, env, writer.take_changed())
             # The few rows outside `named` are written without being tracked.
-            untracked = set(rewrite.table_names(old.env)) - old.named().keys()
+            untracked = set(rewrite.table_names(old.env)) - old.by_name().keys()
             rewrite.copy_tables(old.env, env, untracked)
             _require_complete(old.env, env)
-        new = Tables(stage, old.map_size_bytes)
+        new = LogTables(stage, old.map_size_bytes)
         new.path, new.damaged = old.path, old.damaged
         try:
             swap.swap(old.path)
         except BaseException:
             new.env.close()
             raise
-        writer.use(new)
-        loop.call_soon_threadsafe(switched, new)
+        writer.use_tables(new)
+        loop.call_soon_threadsafe(on_switch, new)
         swap.flush_swap(old.path)
         return 0
 
@@ -65,7 +67,7 @@ async def compact(writer: Writer, reserve_bytes: int, switched: Callable[[Tables
         await asyncio.to_thread(swap.remove_stage, old.path)
 
 
-def compact_idle(old: Tables, reserve_bytes: int, before_batch: Callable[[], None]) -> None:
+def compact_idle(old: LogTables, reserve_bytes: int, before_batch: Callable[[], None]) -> None:
     """Compact a log that nobody writes to. Afterwards, close it and open it again."""
     try:
         with rewrite.open_target(_prepare(old, reserve_bytes), old.map_size_bytes) as new:
@@ -77,18 +79,18 @@ def compact_idle(old: Tables, reserve_bytes: int, before_batch: Callable[[], Non
         swap.remove_stage(old.path)
 
 
-def _prepare(old: Tables, reserve_bytes: int) -> Path:
+def _prepare(old: LogTables, reserve_bytes: int) -> Path:
     with old.env.begin() as txn:
-        stats = [txn.stat(table) for table in old.named().values()]
+        stats = [txn.stat(table) for table in old.by_name().values()]
     used = sum(
         (stat["branch_pages"] + stat["leaf_pages"] + stat["overflow_pages"]) * stat["psize"]
         for stat in stats
     )
-    rewrite.require_space(old.path / swap.DATA, used + reserve_bytes)
+    rewrite.require_space(old.path / swap.DATA_FILE, used + reserve_bytes)
     return swap.create_stage(old.path)
 
 
-async def _copy(writer: Writer, stage: Path, reserve_bytes: int) -> None:
+async def _copy(writer: LogWriter, stage: Path, reserve_bytes: int) -> None:
     """Fill the stage, and return once few changes are missing there."""
     old = writer.tables
     arguments = os.getpid(), old.path, stage, old.map_size_bytes, reserve_bytes
@@ -96,21 +98,23 @@ async def _copy(writer: Writer, stage: Path, reserve_bytes: int) -> None:
         sys.executable, "-m", rewrite.__name__, *map(str, arguments), stdin=PIPE, stdout=PIPE
     )
 
-    async def confirmed() -> None:
+    async def wait_for_ack() -> None:
         assert process.stdout is not None
         if (line := await process.stdout.readline()) != b"\n":
-            raise Unusable(line.decode().strip() or "The process that copies messages has ended.")
+            raise StorageOpenError(
+                line.decode().strip() or "The process that copies messages has ended."
+            )
 
     try:
         assert process.stdin is not None
-        await confirmed()
+        await wait_for_ack()
         for _ in range(MAX_ROUNDS):
             if len(writer.changed) <= MAX_FINAL_KEYS:
                 return
             for _ in range(0, len(writer.changed), KEYS_PER_LINE):
                 process.stdin.write(msgspec.json.encode(writer.take_changed(KEYS_PER_LINE)) + b"\n")
-                await confirmed()
-        raise Unusable("Messages arrive faster than they can be copied.")
+                await wait_for_ack()
+        raise StorageOpenError("Messages arrive faster than they can be copied.")
     finally:
         with suppress(ProcessLookupError):
             process.kill()
@@ -125,4 +129,6 @@ def _require_complete(old: lmdb.Environment, new: lmdb.Environment) -> None:
 
     for name in rewrite.table_names(old):
         if count(old, name) != count(new, name):
-            raise Unusable(f"The copy of table {name.decode()} differs. Run `hearth admin check`.")
+            raise StorageOpenError(
+                f"The copy of table {name.decode()} differs. Run `hearth admin check`."
+            )

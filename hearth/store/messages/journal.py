@@ -8,14 +8,14 @@ from typing import Any
 import lmdb
 import msgspec
 
-from hearth.core.ports.message_log import JournalRow, Kind
+from hearth.core.messages.log import EntryKind, JournalRow
 
 logger = logging.getLogger(__name__)
 
 _VERSION = 1
 
-_LAST = 1_000
-"""Entries that `created_last` reads. Fewer messages than this are ever written at one time."""
+_TAIL_ENTRIES = 1_000
+"""Entries that `max_created_id` reads. Fewer messages than this are ever written at one time."""
 
 _number = struct.Struct(">Q")
 _encode_row = msgspec.msgpack.Encoder().encode
@@ -32,13 +32,13 @@ def append(
     return n
 
 
-def last(txn: "lmdb.Transaction[bytes]", journal: Any) -> int:
+def last_row(txn: "lmdb.Transaction[bytes]", journal: Any) -> int:
     """Return the number of the last row, or 0 if there never was one."""
     with txn.cursor(journal) as cursor:
         return _number.unpack(cursor.key())[0] if cursor.last() else 0
 
 
-def rows(txn: "lmdb.Transaction[bytes]", journal: Any, after: int) -> Iterator[JournalRow]:
+def iter_rows(txn: "lmdb.Transaction[bytes]", journal: Any, after: int) -> Iterator[JournalRow]:
     """Yield the rows after row `after`. A damaged row is logged, and has no entries.
 
     Its consumers must go on: they would otherwise stop at this row for ever.
@@ -48,14 +48,14 @@ def rows(txn: "lmdb.Transaction[bytes]", journal: Any, after: int) -> Iterator[J
             for key, value in cursor.iternext():
                 n = _number.unpack(key)[0]
                 try:
-                    entries = journal_row(value)
+                    entries = decode_journal_row(value)
                 except ValueError as error:
                     logger.error("damaged journal row n=%d reason=%s", n, error)
                     entries = ()
                 yield JournalRow(n, entries)
 
 
-def created_last(txn: "lmdb.Transaction[bytes]", journal: Any) -> int:
+def max_created_id(txn: "lmdb.Transaction[bytes]", journal: Any) -> int:
     """Return the greatest ID among the messages created last, or 0 if the journal has none.
 
     Messages that are written at the same time may be out of order, so more than one is read.
@@ -64,31 +64,31 @@ def created_last(txn: "lmdb.Transaction[bytes]", journal: Any) -> int:
     with txn.cursor(journal) as cursor:
         for value in cursor.iterprev(keys=False):
             try:
-                entries = journal_row(value)
+                entries = decode_journal_row(value)
             except ValueError:  # Damaged; `hearth admin check` names the row.
                 continue
-            greatest = max([greatest, *(id for kind, _, id in entries if kind == Kind.CREATE)])
+            greatest = max([greatest, *(id for kind, _, id in entries if kind == EntryKind.CREATE)])
             seen += len(entries)
-            if greatest and seen >= _LAST:
+            if greatest and seen >= _TAIL_ENTRIES:
                 break
     return greatest
 
 
-def trim(txn: "lmdb.Transaction[bytes]", journal: Any, before: int, most: int) -> int:
-    """Delete up to `most` of the oldest rows before row `before`. Return how many there were."""
-    gone = 0
+def trim(txn: "lmdb.Transaction[bytes]", journal: Any, before: int, limit: int) -> int:
+    """Delete up to `limit` of the oldest rows before row `before`. Return how many there were."""
+    deleted = 0
     with txn.cursor(journal) as cursor:
         # The last row stays, because the next one gets its number from it.
         end = min(_number.pack(max(before, 0)), cursor.key()) if cursor.last() else b""
         found = cursor.first()
-        while found and gone < most and cursor.key() < end:
+        while found and deleted < limit and cursor.key() < end:
             cursor.delete()
-            gone += 1
+            deleted += 1
             found = bool(cursor.key())
-    return gone
+    return deleted
 
 
-def journal_row(value: bytes) -> tuple[tuple[int, int, int], ...]:
+def decode_journal_row(value: bytes) -> tuple[tuple[int, int, int], ...]:
     """Return the entries of a journal row. Raises ValueError if it is damaged."""
     if value[:1] != bytes([_VERSION]):
         raise ValueError(f"its version {value[:1].hex()} is unknown")

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from typing import Any, Self
 
 
-class Recorder:
+class RecordingTransaction:
     """A write transaction of LMDB with the same methods. `changes` has what it has written."""
 
     def __init__(self, txn: Any, tables: Mapping[Any, int]) -> None:
@@ -23,27 +23,27 @@ class Recorder:
     def put(self, key: bytes, value: bytes, *, overwrite: bool = True, db: Any) -> bool:
         done = self._txn.put(key, value, overwrite=overwrite, db=db)
         if done:
-            self.note(db, key, value)
+            self.record(db, key, value)
         return done
 
     def delete(self, key: bytes, *, db: Any) -> bool:
         done = self._txn.delete(key, db=db)
         if done:
-            self.note(db, key, None)
+            self.record(db, key, None)
         return done
 
-    def cursor(self, db: Any) -> "_Cursor":
-        return _Cursor(self, self._txn.cursor(db), db)
+    def cursor(self, db: Any) -> "_RecordingCursor":
+        return _RecordingCursor(self, self._txn.cursor(db), db)
 
-    def note(self, db: Any, key: bytes, value: bytes | None) -> None:
+    def record(self, db: Any, key: bytes, value: bytes | None) -> None:
         """Remember a change."""
         self._changes[self._tables[db], key] = value
 
 
-class _Cursor:
+class _RecordingCursor:
     """A cursor of LMDB that notes its changes."""
 
-    def __init__(self, recorder: Recorder, cursor: Any, db: Any) -> None:
+    def __init__(self, recorder: RecordingTransaction, cursor: Any, db: Any) -> None:
         self._recorder = recorder
         self._cursor = cursor
         self._db = db
@@ -57,15 +57,15 @@ class _Cursor:
     def __getattr__(self, name: str) -> Any:
         return getattr(self._cursor, name)
 
-    def put(self, key: bytes, value: bytes, **more: bool) -> bool:
-        done = self._cursor.put(key, value, **more)
+    def put(self, key: bytes, value: bytes, **options: bool) -> bool:
+        done = self._cursor.put(key, value, **options)
         if done:
-            self._recorder.note(self._db, key, value)
+            self._recorder.record(self._db, key, value)
         return done
 
     def delete(self) -> bool:
         key = self._cursor.key()
         done = self._cursor.delete()
         if done:
-            self._recorder.note(self._db, key, None)
+            self._recorder.record(self._db, key, None)
         return done

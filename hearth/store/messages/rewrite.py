@@ -15,9 +15,9 @@ from pathlib import Path
 import lmdb
 import msgspec
 
-from hearth.core.ports.failures import StorageFull
-from hearth.edge.parent import end_with
-from hearth.store.free_space import disk_full, free_bytes, meaning
+from hearth.core.ports.errors import StorageFullError
+from hearth.store.free_space import disk_full_error, free_bytes, translate_lmdb_error
+from hearth.util.parent_process import exit_with_parent
 
 BATCH_BYTES = 512 << 10
 """Size of one transaction. A larger flush would delay the flushes of new messages."""
@@ -90,9 +90,9 @@ def open_target(path: Path, map_size_bytes: int) -> lmdb.Environment:
 
 
 def require_space(path: Path, needed_bytes: int) -> None:
-    """Raise `StorageFull` unless so many bytes are free on the disk of `path`."""
+    """Raise `StorageFullError` unless so many bytes are free on the disk of `path`."""
     if free_bytes(path) < needed_bytes:
-        raise disk_full(path, needed_bytes)
+        raise disk_full_error(path, needed_bytes)
 
 
 def _serve(old: Path, new: Path, map_size_bytes: int, reserve_bytes: int) -> None:
@@ -121,12 +121,12 @@ def main() -> None:
     parent, old, new, map_size, reserve = sys.argv[1:]
     for number in (signal.SIGTERM, signal.SIGINT, signal.SIGHUP):
         signal.signal(number, signal.SIG_IGN)  # The server ends this process itself.
-    if end_with(int(parent)):
+    if exit_with_parent(int(parent)):
         os.nice(NICENESS)
         try:
             _serve(Path(old), Path(new), int(map_size), int(reserve))
-        except (lmdb.Error, StorageFull) as error:
-            sys.stdout.write(f"{meaning(error, Path(old), int(map_size))}\n")
+        except (lmdb.Error, StorageFullError) as error:
+            sys.stdout.write(f"{translate_lmdb_error(error, Path(old), int(map_size))}\n")
 
 
 if __name__ == "__main__":

@@ -12,18 +12,18 @@ from collections.abc import Generator
 from contextlib import contextmanager
 from pathlib import Path
 
-from hearth.core.ports.failures import Unusable
-from hearth.store.copying import flush
+from hearth.core.ports.errors import StorageOpenError
+from hearth.store.filesystem import fsync_dir
 
-DATA, LOCK, STAGE = "data.mdb", "lock.mdb", "compacting"
+DATA_FILE, LOCK_FILE, STAGING_DIR = "data.mdb", "lock.mdb", "compacting"
 
 
 @contextmanager
-def pinned(path: Path, how: int = fcntl.LOCK_SH) -> Generator[None]:
+def lock_log_files(path: Path, mode: int = fcntl.LOCK_SH) -> Generator[None]:
     """Keep other processes from replacing the files of a log during the block."""
     descriptor = os.open(path, os.O_RDONLY | os.O_DIRECTORY)
     try:
-        fcntl.flock(descriptor, how)
+        fcntl.flock(descriptor, mode)
         yield
     finally:
         os.close(descriptor)
@@ -32,42 +32,44 @@ def pinned(path: Path, how: int = fcntl.LOCK_SH) -> Generator[None]:
 def create_stage(path: Path) -> Path:
     """Return an empty directory for the new log."""
     remove_stage(path)
-    (path / STAGE).mkdir(mode=0o700)
-    (path / STAGE / DATA).symlink_to(_new_data(path))
-    return path / STAGE
+    (path / STAGING_DIR).mkdir(mode=0o700)
+    (path / STAGING_DIR / DATA_FILE).symlink_to(_staged_data_path(path))
+    return path / STAGING_DIR
 
 
 def remove_stage(path: Path) -> None:
     """Delete what a finished or interrupted compaction has left."""
-    if (path / STAGE).exists():
-        _new_data(path).unlink(missing_ok=True)
-        shutil.rmtree(path / STAGE)
+    if (path / STAGING_DIR).exists():
+        _staged_data_path(path).unlink(missing_ok=True)
+        shutil.rmtree(path / STAGING_DIR)
 
 
 def swap(path: Path) -> None:
     """Move the staged log into place; it can stay open. A failure leaves the old one in place.
 
-    Call `flush_swap` before the next write. Raises `Unusable`, OSError.
+    Call `flush_swap` before the next write. Raises `StorageOpenError`, OSError.
     """
-    aside = path / STAGE / f"old-{LOCK}"
+    old_lock = path / STAGING_DIR / f"old-{LOCK_FILE}"
     try:
-        with pinned(path, fcntl.LOCK_EX | fcntl.LOCK_NB):
-            (path / LOCK).rename(aside)
+        with lock_log_files(path, fcntl.LOCK_EX | fcntl.LOCK_NB):
+            (path / LOCK_FILE).rename(old_lock)
             try:
-                (path / STAGE / LOCK).rename(path / LOCK)
-                _new_data(path).rename((path / DATA).resolve())
+                (path / STAGING_DIR / LOCK_FILE).rename(path / LOCK_FILE)
+                _staged_data_path(path).rename((path / DATA_FILE).resolve())
             except OSError:
-                aside.rename(path / LOCK)
+                old_lock.rename(path / LOCK_FILE)
                 raise
     except BlockingIOError:
-        raise Unusable("Another program, such as `hearth move`, is reading the messages.") from None
+        raise StorageOpenError(
+            "Another program, such as `hearth move`, is reading the messages."
+        ) from None
 
 
 def flush_swap(path: Path) -> None:
     """Make the swap survive a power failure."""
-    flush(_new_data(path).parent)
+    fsync_dir(_staged_data_path(path).parent)
 
 
-def _new_data(path: Path) -> Path:
+def _staged_data_path(path: Path) -> Path:
     """Return a name beside the data file, which can be a link to another disk."""
-    return Path(f"{(path / DATA).resolve()}.{STAGE}")
+    return Path(f"{(path / DATA_FILE).resolve()}.{STAGING_DIR}")

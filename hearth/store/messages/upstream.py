@@ -4,12 +4,12 @@ from collections.abc import Callable
 from contextlib import AbstractContextManager
 from typing import TYPE_CHECKING, Protocol
 
-from hearth.core.ports.failures import StorageFull
+from hearth.core.ports.errors import StorageFullError
 
 if TYPE_CHECKING:
     import lmdb
 
-    from hearth.store.messages.tables import Tables
+    from hearth.store.messages.tables import LogTables
 
 Begin = Callable[[], "AbstractContextManager[lmdb.Transaction[bytes]]"]
 """Begins a write transaction that is committed at the end of its block."""
@@ -27,18 +27,19 @@ class Upstream(Protocol):
     confirmed: tuple[int, int]
     """The number and the time of the last transaction that is stored. Every thread may look."""
 
-    def join(self, tables: "Tables") -> None:
+    def join(self, tables: "LogTables") -> None:
         """Accompany the log with these tables from now on."""
         ...
 
     def begin(self) -> "AbstractContextManager[lmdb.Transaction[bytes]]":
         """Begin a write transaction. At its end, its changes are stored elsewhere, then here.
 
-        If they cannot be stored elsewhere, the block raises `StorageAway` and changes nothing.
+        If they cannot be stored elsewhere, the block raises `StorageUnavailableError` and changes
+        nothing.
         """
         ...
 
-    def fault(self) -> StorageFull | None:
+    def fault(self) -> StorageFullError | None:
         """Try again after a failure. Return why nothing can be stored now, or None."""
         ...
 

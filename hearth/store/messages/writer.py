@@ -16,42 +16,48 @@ from typing import Any
 import lmdb
 from msgspec import Struct
 
-from hearth.core.ports.failures import StorageAway, StorageFull
-from hearth.core.ports.message_log import ADDITIONS, Entry, Exists, Kind, Missing
-from hearth.core.record import protect
-from hearth.store.free_space import disk_full, free_bytes, meaning
+from hearth.core.messages.log import (
+    ADDITIONS,
+    EntryExistsError,
+    EntryKind,
+    EntryNotFoundError,
+    LogEntry,
+)
+from hearth.core.messages.record import add_checksum
+from hearth.core.ports.errors import StorageFullError, StorageUnavailableError
+from hearth.store.free_space import disk_full_error, free_bytes, translate_lmdb_error
 from hearth.store.messages import journal
-from hearth.store.messages.recorder import Recorder
-from hearth.store.messages.tables import MAX, Tables, message_key
+from hearth.store.messages.recorder import RecordingTransaction
+from hearth.store.messages.tables import MAX_UINT64, LogTables, message_key
 from hearth.store.messages.upstream import Begin, Upstream
 
 logger = logging.getLogger(__name__)
 
-Outcome = list[tuple[Entry, Exception | None]]
+BatchOutcome = list[tuple[LogEntry, Exception | None]]
 """The entries of a transaction in order, each with the reason why it failed, or None."""
 
-Item = tuple[bytes, Entry]
+QueuedEntry = tuple[bytes, LogEntry]
 """A queued entry with its key."""
 
-NONCE_MS = 600_000
+NONCE_TTL_MS = 600_000
 """Time for which a nonce finds its message."""
 
-BATCH = 1_024
+MAX_BATCH_SIZE = 1_024
 """Maximum entries of a transaction, so that the next one does not wait long."""
 
-PIECE = 1_000
+DELETE_BATCH_SIZE = 1_000
 """Maximum records or rows that one transaction of a purge or trim deletes."""
 
-_DISK_EVERY_S = 1.0
+_DISK_CHECK_INTERVAL_S = 1.0
 """Time between two looks at the free disk space."""
 
-_READERS_EVERY_S = 60.0
+_READER_CHECK_INTERVAL_S = 60.0
 """Time between two searches for dead readers."""
 
-_FULL_EVERY_S = 60.0
+_FULL_LOG_INTERVAL_S = 60.0
 """Time between two lines in the log that say that messages have no room."""
 
-_REST, _REST_S = 4, 0.002
+_COMMIT_DELAY_FACTOR, _MAX_COMMIT_DELAY_S = 4, 0.002
 """Rest after a transaction of several entries: this multiple of its duration, up to this maximum.
 
 The event loop gets the processor meanwhile, and the next transaction has more entries, which costs
@@ -61,7 +67,7 @@ less for each. No rest follows a single entry, or a transaction that ends with a
 _LINGER_S = 0.025
 """Time for which a transaction of patient entries stays open, unless an urgent entry comes."""
 
-_UPSTREAM_BYTES = 1 << 20
+_MAX_UPSTREAM_BYTES = 1 << 20
 """Size of records above which a transaction is divided, if it is stored elsewhere first."""
 
 _PRUNE_AFTER = 64
@@ -81,52 +87,53 @@ class _Job(Struct):
     future: asyncio.Future[int]
 
 
-class Writer:
+class LogWriter:
     """Writes to `tables`. Create it on the event loop, which gets all results.
 
-    The thread takes everything that is queued, writes it in one transaction, and calls `finish` on
-    the event loop once the transaction is on disk. Entries that arrive meanwhile form the next one.
+    The thread takes everything that is queued, writes it in one transaction, and calls `on_commit`
+    on the event loop once the transaction is on disk. Entries that arrive meanwhile form the next
+    one.
     """
 
     def __init__(
         self,
-        tables: Tables,
-        finish: Callable[[list[Item], Outcome], None],
+        tables: LogTables,
+        on_commit: Callable[[list[QueuedEntry], BatchOutcome], None],
         *,
         wall: Callable[[], float],
         reserve_bytes: int,
         upstream: Upstream | None = None,
     ) -> None:
         self._upstream = upstream
-        self.use(tables)
+        self.use_tables(tables)
         self.changed = deque[tuple[bytes, bytes]]()
         """Table and key of the rows that were committed while changes are tracked."""
-        self._finish = finish
+        self._on_commit = on_commit
         self._wall = wall
         self._reserve_bytes = reserve_bytes
         self._loop = asyncio.get_running_loop()
-        self._queue: SimpleQueue[Item | _Job] = SimpleQueue()
+        self._queue: SimpleQueue[QueuedEntry | _Job] = SimpleQueue()
         self._job: _Job | None = None
         """The job that has ended the collection of a batch."""
-        self.hurried = threading.Event()
+        self.skip_delay = threading.Event()
         """Set this to end the present rest, or to skip the next one."""
         self._running = True
-        self._disk_at = self._readers_at = self._full_at = 0.0
-        self._sweep = b""
+        self._next_disk_check = self._next_reader_check = self._next_full_log = 0.0
+        self._prune_cursor = b""
         """The nonce at which the next search for expired ones begins."""
         self._unpruned = 0
         """Nonces that were added since expired ones were deleted."""
-        self.low: StorageFull | None = None
+        self.blocking_error: StorageFullError | None = None
         """Set while less disk space is free than the reserve, or `upstream` stores nothing."""
-        self.full: StorageFull | None = None
+        self.last_full_error: StorageFullError | None = None
         """The last entry had no room; set until one has."""
-        self._keep_house()
-        self._thread = threading.Thread(target=self._write, name="log-writer", daemon=True)
+        self._run_housekeeping()
+        self._thread = threading.Thread(target=self._write_loop, name="log-writer", daemon=True)
         self._thread.start()
 
     # Called on the event loop
 
-    def put(self, key: bytes, entry: Entry) -> None:
+    def put(self, key: bytes, entry: LogEntry) -> None:
         """Queue an entry."""
         self._queue.put((key, entry))
 
@@ -141,11 +148,11 @@ class Writer:
 
     async def purge(self, channel_id: int) -> int:
         """Delete all messages of a channel in bounded transactions. Return how many there were."""
-        return await self._in_pieces(partial(self._purge_piece, channel_id))
+        return await self._run_in_batches(partial(self._purge_batch, channel_id))
 
     async def trim(self, before: int) -> int:
         """Delete the rows of the journal before row `before`. Return how many there were."""
-        return await self._in_pieces(partial(self._trim_piece, before))
+        return await self._run_in_batches(partial(self._trim_batch, before))
 
     async def track_changes(self, *, on: bool) -> None:
         """Start or stop filling `changed`, between two transactions."""
@@ -157,7 +164,7 @@ class Writer:
 
         await self.run(switch)
 
-    def take_changed(self, limit: int = MAX) -> list[tuple[bytes, bytes]]:
+    def take_changed(self, limit: int = MAX_UINT64) -> list[tuple[bytes, bytes]]:
         """Remove and return the oldest rows of `changed`."""
         return [*{self.changed.popleft() for _ in range(min(limit, len(self.changed)))}]
 
@@ -170,18 +177,21 @@ class Writer:
         """Return whether the thread runs."""
         return self._thread.is_alive()
 
-    async def _in_pieces(self, work: Callable[[], int]) -> int:
-        """Repeat `work` until it finds less than a `PIECE`. Return the sum of its results."""
+    async def _run_in_batches(self, work: Callable[[], int]) -> int:
+        """Repeat `work` until it finds less than a `DELETE_BATCH_SIZE`.
+
+        Return the sum of its results.
+        """
         total = 0
         while True:
-            gone = await self.run(work)
-            total += gone
-            if gone < PIECE:
+            deleted = await self.run(work)
+            total += deleted
+            if deleted < DELETE_BATCH_SIZE:
                 return total
 
     # Called in the thread
 
-    def use(self, tables: Tables) -> None:
+    def use_tables(self, tables: LogTables) -> None:
         """Write to these tables from now on."""
         self.tables = tables
         self._begin_plain: Begin = partial(tables.env.begin, write=True)
@@ -192,63 +202,74 @@ class Writer:
 
     @contextmanager
     def _begin_tracked(self) -> Generator[Any]:
-        named = self.tables.named()
+        named = self.tables.by_name()
         with self._begin_plain() as txn:
-            recorder = Recorder(txn, {table: n for n, table in enumerate(named.values())})
+            recorder = RecordingTransaction(
+                txn, {table: n for n, table in enumerate(named.values())}
+            )
             yield recorder
         names = list(named)
         self.changed.extend([(names[n], key) for n, key in recorder.changes])
 
-    def _write(self) -> None:
+    def _write_loop(self) -> None:
         queue = self._queue
-        tell = self._loop.call_soon_threadsafe
+        events = self._loop.call_soon_threadsafe
         while self._running:
             try:
                 # While the disk is full, nothing is queued: the thread itself must look for space.
-                item = queue.get(timeout=_DISK_EVERY_S if self.low else _READERS_EVERY_S)
+                item = queue.get(
+                    timeout=_DISK_CHECK_INTERVAL_S
+                    if self.blocking_error
+                    else _READER_CHECK_INTERVAL_S
+                )
             except Empty:
-                self._keep_house()
+                self._run_housekeeping()
                 continue
-            batch: list[Item] = []
+            batch: list[QueuedEntry] = []
             while not isinstance(item, _Job):
                 batch.append(item)
-                if len(batch) == BATCH or queue.empty():
+                if len(batch) == MAX_BATCH_SIZE or queue.empty():
                     break
                 item = queue.get_nowait()
             else:
                 self._job = item
-            if batch and self._may_linger(batch):
-                tell(self._finish, batch, self._commit(batch, self._linger(batch)))
+            if batch and self._can_linger(batch):
+                events(self._on_commit, batch, self._commit(batch, self._linger(batch)))
             elif batch:
-                begun = time.monotonic()
-                tell(self._finish, batch, self._commit(batch))
-                if len(batch) > 1 and not batch[-1][1].patient:
-                    self.hurried.wait(min((time.monotonic() - begun) * _REST, _REST_S))
-                    self.hurried.clear()
+                started_at = time.monotonic()
+                events(self._on_commit, batch, self._commit(batch))
+                if len(batch) > 1 and not batch[-1][1].low_priority:
+                    self.skip_delay.wait(
+                        min(
+                            (time.monotonic() - started_at) * _COMMIT_DELAY_FACTOR,
+                            _MAX_COMMIT_DELAY_S,
+                        )
+                    )
+                    self.skip_delay.clear()
             if (job := self._job) is not None:
                 self._job = None
                 try:
                     result = job.run()
                 except Exception as error:  # noqa: BLE001 - the caller gets it
-                    tell(_fail, job.future, self._meaning(error))
+                    events(_fail, job.future, self._translate_error(error))
                 else:
-                    tell(_resolve, job.future, result)
-            self._keep_house()
+                    events(_resolve, job.future, result)
+            self._run_housekeeping()
 
-    def _may_linger(self, batch: list[Item]) -> bool:
+    def _can_linger(self, batch: list[QueuedEntry]) -> bool:
         """Return whether nobody waits for a batch. With an upstream, its size must be known."""
         is_free = self._job is None and self._upstream is None
-        return is_free and all(entry.patient for _, entry in batch)
+        return is_free and all(entry.low_priority for _, entry in batch)
 
-    def _linger(self, batch: list[Item]) -> Iterator[Item]:
+    def _linger(self, batch: list[QueuedEntry]) -> Iterator[QueuedEntry]:
         """Yield further entries up to the first urgent one, and add them to `batch`.
 
         An urgent entry finds an open transaction then, instead of a flush that it must wait for.
         """
-        until = time.monotonic() + _LINGER_S
-        while len(batch) < BATCH and batch[-1][1].patient:
+        deadline = time.monotonic() + _LINGER_S
+        while len(batch) < MAX_BATCH_SIZE and batch[-1][1].low_priority:
             try:
-                item = self._queue.get(timeout=max(until - time.monotonic(), 0.0))
+                item = self._queue.get(timeout=max(deadline - time.monotonic(), 0.0))
             except Empty:
                 return
             if isinstance(item, _Job):
@@ -257,83 +278,96 @@ class Writer:
             batch.append(item)
             yield item
 
-    def _commit(self, batch: list[Item], more: Iterable[Item] = ()) -> Outcome:
-        """Write a batch and `more` durably. If that fails as a whole, write one entry at a time."""
-        if self._upstream is not None and len(batch) > 1 and _size(batch) > _UPSTREAM_BYTES:
+    def _commit(
+        self, batch: list[QueuedEntry], late_entries: Iterable[QueuedEntry] = ()
+    ) -> BatchOutcome:
+        """Write a batch and `late_entries` durably.
+
+        If that fails as a whole, write one entry at a time.
+        """
+        if (
+            self._upstream is not None
+            and len(batch) > 1
+            and _batch_bytes(batch) > _MAX_UPSTREAM_BYTES
+        ):
             half = len(batch) // 2
             return [*self._commit(batch[:half]), *self._commit(batch[half:])]
         try:
-            outcome = self._transact(chain(batch.copy(), more))
-        except StorageAway as error:
-            self.low = error
+            outcome = self._transact(chain(batch.copy(), late_entries))
+        except StorageUnavailableError as error:
+            self.blocking_error = error
             return [(entry, error) for _, entry in batch]
         except Exception as error:
             # The writer must survive any error.
             if len(batch) == 1:
                 entry = batch[0][1]
-                why = self._meaning(error)
-                if isinstance(why, StorageFull):
-                    self._note_full(why)
+                failure = self._translate_error(error)
+                if isinstance(failure, StorageFullError):
+                    self._record_full(failure)
                 else:
                     logger.exception("commit failed channel=%d id=%d", entry.channel_id, entry.id)
-                return [(entry, why)]
+                return [(entry, failure)]
         else:
-            if self.full is not None and any(entry.kind is Kind.CREATE for _, entry in batch):
-                self.full = None
+            if self.last_full_error is not None and any(
+                entry.kind is EntryKind.CREATE for _, entry in batch
+            ):
+                self.last_full_error = None
             return outcome
         return [self._commit([item])[0] for item in batch]
 
-    def _transact(self, batch: Iterable[Item]) -> Outcome:
+    def _transact(self, batch: Iterable[QueuedEntry]) -> BatchOutcome:
         """Write one transaction with one row of the journal. It is on disk when this returns."""
         tables = self.tables
         messages = tables.messages
-        outcome: Outcome = []
+        outcome: BatchOutcome = []
         row: list[tuple[int, int, int]] = []
-        moved: dict[int, None] = {}
+        changed_channels: dict[int, None] = {}
         expires_ms = n = 0
         with self._begin() as txn:
             put = txn.put
             for key, entry in batch:
                 kind = entry.kind
                 value = entry.value
-                if kind is Kind.DELETE:
+                if kind is EntryKind.DELETE:
                     done = txn.delete(key, db=messages)
                     if done:
-                        tables.attached.drop(txn, key)
+                        tables.marks.drop(txn, key)
                 elif value is None:
                     if txn.get(key, db=messages) is None:
-                        why = Missing()
+                        failure = EntryNotFoundError()
                     else:
-                        why = tables.attached.change(txn, key, entry)
-                    if why is not None:
-                        outcome.append((entry, why))
+                        failure = tables.marks.apply(txn, key, entry)
+                    if failure is not None:
+                        outcome.append((entry, failure))
                         continue
                     done = True
-                elif kind is not Kind.UPDATE:
-                    done = put(key, protect(key, value), overwrite=False, db=messages)
+                elif kind is not EntryKind.UPDATE:
+                    done = put(key, add_checksum(key, value), overwrite=False, db=messages)
                     if done and entry.nonce is not None:
-                        expires_ms = expires_ms or int(self._wall() * 1000) + NONCE_MS
+                        expires_ms = expires_ms or int(self._wall() * 1000) + NONCE_TTL_MS
                         put(entry.nonce, _pack(entry.id, expires_ms), db=tables.nonces)
                         self._unpruned += 1
                 elif done := txn.get(key, db=messages) is not None:
-                    put(key, protect(key, value), db=messages)
+                    put(key, add_checksum(key, value), db=messages)
                 if done:
                     tables.damaged.discard(key)
                     row.append((int(kind), entry.channel_id, entry.id))
-                    if kind in ADDITIONS or kind is Kind.DELETE:
-                        moved[entry.channel_id] = None
+                    if kind in ADDITIONS or kind is EntryKind.DELETE:
+                        changed_channels[entry.channel_id] = None
                     outcome.append((entry, None))
                 else:
-                    outcome.append((entry, Exists() if kind in ADDITIONS else Missing()))
+                    outcome.append(
+                        (entry, EntryExistsError() if kind in ADDITIONS else EntryNotFoundError())
+                    )
             if row:
                 n = journal.append(txn, tables.journal, row)
-                tables.newest.refresh(txn, moved, n)
+                tables.heads.refresh(txn, changed_channels, n)
             if self._unpruned >= _PRUNE_AFTER:
-                self._prune(txn)
+                self._prune_nonces(txn)
         outcome[-1][0].row = n
         return outcome
 
-    def _prune(self, txn: "lmdb.Transaction[bytes]") -> None:
+    def _prune_nonces(self, txn: "lmdb.Transaction[bytes]") -> None:
         """Delete expired nonces among the next few.
 
         The search goes round the table and looks at several nonces for each new one. The table
@@ -341,7 +375,7 @@ class Writer:
         """
         now_ms = int(self._wall() * 1000)
         with txn.cursor(self.tables.nonces) as cursor:
-            found = cursor.set_range(self._sweep) if self._sweep else cursor.first()
+            found = cursor.set_range(self._prune_cursor) if self._prune_cursor else cursor.first()
             for _ in range(_PRUNE_FACTOR * self._unpruned):
                 if not found:
                     break
@@ -351,68 +385,73 @@ class Writer:
                     found = bool(cursor.key())
                 else:
                     found = cursor.next()
-            self._sweep = cursor.key() if found else b""
+            self._prune_cursor = cursor.key() if found else b""
         self._unpruned = 0
 
-    def _purge_piece(self, channel_id: int) -> int:
-        """Delete up to `PIECE` messages of a channel. Return how many there were."""
+    def _purge_batch(self, channel_id: int) -> int:
+        """Delete up to `DELETE_BATCH_SIZE` messages of a channel. Return how many there were."""
         tables = self.tables
-        gone = 0
-        end = _pack(channel_id, MAX)
+        deleted = 0
+        end = _pack(channel_id, MAX_UINT64)
         with self._begin() as txn, txn.cursor(tables.messages) as cursor:
             txn.put(_number.pack(channel_id), b"", db=tables.purged)
             found = cursor.set_range(_pack(channel_id, 0))
-            while found and gone < PIECE and cursor.key() <= end:
-                tables.attached.drop(txn, cursor.key())
+            while found and deleted < DELETE_BATCH_SIZE and cursor.key() <= end:
+                tables.marks.drop(txn, cursor.key())
                 tables.damaged.discard(cursor.key())
                 cursor.delete()
-                gone += 1
+                deleted += 1
                 found = bool(cursor.key())
-            tables.newest.refresh(txn, [channel_id])
-        return gone
+            tables.heads.refresh(txn, [channel_id])
+        return deleted
 
-    def _trim_piece(self, before: int) -> int:
-        """Delete up to `PIECE` rows of the journal before row `before`. Return how many."""
+    def _trim_batch(self, before: int) -> int:
+        """Delete up to `DELETE_BATCH_SIZE` rows of the journal before row `before`.
+
+        Return how many.
+        """
         with self._begin() as txn:
-            return journal.trim(txn, self.tables.journal, before, PIECE)
+            return journal.trim(txn, self.tables.journal, before, DELETE_BATCH_SIZE)
 
     def _stop(self) -> int:
         self._running = False
         return 0
 
-    def _meaning(self, error: Exception) -> Exception:
-        return meaning(error, self.tables.path, self.tables.map_size_bytes)
+    def _translate_error(self, error: Exception) -> Exception:
+        return translate_lmdb_error(error, self.tables.path, self.tables.map_size_bytes)
 
-    def _note_full(self, why: StorageFull) -> None:
+    def _record_full(self, failure: StorageFullError) -> None:
         """Remember that a message had no room, and log it once a minute at most."""
         now = time.monotonic()
-        if now >= self._full_at:
-            self._full_at = now + _FULL_EVERY_S
-            logger.error("message refused reason=%s", why)
-        self.full = why
+        if now >= self._next_full_log:
+            self._next_full_log = now + _FULL_LOG_INTERVAL_S
+            logger.error("message refused reason=%s", failure)
+        self.last_full_error = failure
 
-    def _keep_house(self) -> None:
+    def _run_housekeeping(self) -> None:
         """Look at the free disk space each second, and for dead readers each minute."""
         now = time.monotonic()
-        if now >= self._disk_at:
-            self._disk_at = now + _DISK_EVERY_S
+        if now >= self._next_disk_check:
+            self._next_disk_check = now + _DISK_CHECK_INTERVAL_S
             path, reserve = self.tables.path, self._reserve_bytes
-            low = disk_full(path, reserve) if free_bytes(path) < reserve else None
-            was_low = self.low is not None and not isinstance(self.low, StorageAway)
+            low = disk_full_error(path, reserve) if free_bytes(path) < reserve else None
+            was_low = self.blocking_error is not None and not isinstance(
+                self.blocking_error, StorageUnavailableError
+            )
             if (low is not None) is not was_low:
                 logger.warning("disk reserve %s", "free again" if low is None else "reached")
             if low is None and self._upstream is not None:
                 low = self._upstream.fault()
-            self.low = low
-        if now >= self._readers_at:
-            self._readers_at = now + _READERS_EVERY_S
+            self.blocking_error = low
+        if now >= self._next_reader_check:
+            self._next_reader_check = now + _READER_CHECK_INTERVAL_S
             try:
                 self.tables.env.reader_check()
             except lmdb.Error:
                 logger.exception("reader check failed")
 
 
-def _size(batch: list[Item]) -> int:
+def _batch_bytes(batch: list[QueuedEntry]) -> int:
     """Return the number of bytes in the records of a batch."""
     return sum(len(entry.value) for _, entry in batch if entry.value is not None)
 

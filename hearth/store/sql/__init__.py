@@ -1,1 +1,1 @@
-"""SQL: threads and transactions that any engine gets, and the engines themselves."""
+"""The SQLite and PostgreSQL engines, their thread pools and schema migration."""

@@ -6,8 +6,8 @@ from datetime import UTC, datetime
 from importlib import resources
 from typing import NamedTuple
 
-from hearth.core.ports.failures import Unusable
-from hearth.store.sql.database import Connection
+from hearth.core.ports.errors import StorageOpenError
+from hearth.store.sql.database import SqlConnection
 
 # Migrations are recorded in the format of sqlite-utils, so that its commands can show them. Its
 # migration runner is not used, because the same migrations must run on PostgreSQL.
@@ -15,7 +15,7 @@ _TABLE = "_sqlite_migrations"
 _SET = "hearth"
 
 
-class UnknownMigration(Unusable):
+class UnknownMigrationError(StorageOpenError):
     """A newer version has changed this database. The text is a sentence for the operator."""
 
 
@@ -26,77 +26,77 @@ class Migration(NamedTuple):
     sql: str
 
 
-def migrations(without: Set[str] = frozenset()) -> list[Migration]:
-    """Return the migrations of this version, in order. Those in `without` have no statements."""
+def load_migrations(skipped: Set[str] = frozenset()) -> list[Migration]:
+    """Return the migrations of this version, in order. Those in `skipped` have no statements."""
     files = resources.files("hearth.store.migrations").iterdir()
     found = [
         Migration(file.name.removesuffix(".sql"), file.read_text("utf-8"))
         for file in files
         if file.name.endswith(".sql")
     ]
-    return sorted(each._replace(sql="") if each.name in without else each for each in found)
+    return sorted(each._replace(sql="") if each.name in skipped else each for each in found)
 
 
 def migrate(
-    connection: Connection, words: Mapping[str, str], known: Sequence[Migration]
+    connection: SqlConnection, keywords: Mapping[str, str], known: Sequence[Migration]
 ) -> list[str]:
     """Apply all pending migrations in one transaction, and return their names.
 
-    Raises `UnknownMigration`, or the error of a statement. Nothing is changed then.
+    Raises `UnknownMigrationError`, or the error of a statement. Nothing is changed then.
     """
-    connection.enforce(False)
+    connection.set_foreign_keys(False)
     try:
         connection.begin(write=True)
         try:
-            applied = _applied(connection)
+            applied = _ensure_history(connection)
             if unknown := sorted(applied - {migration.name for migration in known}):
-                raise UnknownMigration(
+                raise UnknownMigrationError(
                     f"The database was changed by a newer version of Hearth ({', '.join(unknown)})."
                     " Start that version, or restore a backup made before it."
                 )
             pending = [migration for migration in known if migration.name not in applied]
-            greatest = connection.all(f"SELECT COALESCE(MAX(id), 0) FROM {_TABLE}")[0][0]  # noqa: S608
-            for number, migration in enumerate(pending, int(str(greatest)) + 1):
-                for statement in statements(migration.sql, words):
+            max_id = connection.all(f"SELECT COALESCE(MAX(id), 0) FROM {_TABLE}")[0][0]  # noqa: S608
+            for number, migration in enumerate(pending, int(str(max_id)) + 1):
+                for statement in split_statements(migration.sql, keywords):
                     connection.execute(statement)
                 connection.execute(
                     f"INSERT INTO {_TABLE} (id, migration_set, name, applied_at)"  # noqa: S608
                     " VALUES (?, ?, ?, ?)",
                     (number, _SET, migration.name, str(datetime.now(UTC))),
                 )
-            if pending and (broken := connection.violations()):
+            if pending and (broken := connection.check_foreign_keys()):
                 raise ValueError(" ".join(broken))
             connection.commit()
         except BaseException:
             connection.rollback()
             raise
     finally:
-        connection.enforce(True)
+        connection.set_foreign_keys(True)
     return [migration.name for migration in pending]
 
 
-def newer(connection: Connection, known: Set[str]) -> list[str]:
+def find_unknown_migrations(connection: SqlConnection, known: Set[str]) -> list[str]:
     """Return the names of the applied migrations that are not `known`. This only reads."""
-    return sorted(_names(connection) - known)
+    return sorted(_applied_names(connection) - known)
 
 
-def rebuild(
-    connection: Connection,
-    words: Mapping[str, str],
+def rebuild_schema(
+    connection: SqlConnection,
+    keywords: Mapping[str, str],
     earlier: Sequence[Migration],
     tables: Sequence[str],
 ) -> None:
     """Replace `tables` by the empty ones of an earlier version, within the open transaction."""
     connection.execute(f"DROP TABLE {', '.join(tables)}")
     for migration in earlier:
-        for statement in statements(migration.sql, words):
+        for statement in split_statements(migration.sql, keywords):
             connection.execute(statement)
-    for name in _applied(connection) - {migration.name for migration in earlier}:
+    for name in _ensure_history(connection) - {migration.name for migration in earlier}:
         text = f"DELETE FROM {_TABLE} WHERE migration_set = ? AND name = ?"  # noqa: S608
         connection.execute(text, (_SET, name))
 
 
-def statements(sql: str, words: Mapping[str, str]) -> Iterator[str]:
+def split_statements(sql: str, keywords: Mapping[str, str]) -> Iterator[str]:
     """Yield the statements of a migration without comments, and with the engine's own words.
 
     A statement ends at a line that ends with a semicolon, so no string may contain such a line.
@@ -107,18 +107,18 @@ def statements(sql: str, words: Mapping[str, str]) -> Iterator[str]:
             continue
         statement += line + "\n"
         if line.rstrip().endswith(";"):
-            yield _words(statement.strip().removesuffix(";"), words)
+            yield _substitute_keywords(statement.strip().removesuffix(";"), keywords)
             statement = ""
     if statement.strip():
         raise ValueError(f"statement without a semicolon at its end: {statement.strip()}")
 
 
-def _words(statement: str, words: Mapping[str, str]) -> str:
-    text = re.sub(rf"\b({'|'.join(words)})\b", lambda found: words[found[0]], statement)
+def _substitute_keywords(statement: str, keywords: Mapping[str, str]) -> str:
+    text = re.sub(rf"\b({'|'.join(keywords)})\b", lambda found: keywords[found[0]], statement)
     return text.strip()
 
 
-def _applied(connection: Connection) -> set[str]:
+def _ensure_history(connection: SqlConnection) -> set[str]:
     connection.execute(
         f"CREATE TABLE IF NOT EXISTS {_TABLE}"
         " (id INTEGER PRIMARY KEY, migration_set TEXT, name TEXT, applied_at TEXT)"
@@ -127,10 +127,10 @@ def _applied(connection: Connection) -> set[str]:
         f"CREATE UNIQUE INDEX IF NOT EXISTS idx_{_TABLE}_migration_set_name"
         f" ON {_TABLE} (migration_set, name)"
     )
-    return _names(connection)
+    return _applied_names(connection)
 
 
-def _names(connection: Connection) -> set[str]:
+def _applied_names(connection: SqlConnection) -> set[str]:
     # Other sets belong to other programs.
     rows = connection.all(f"SELECT name FROM {_TABLE} WHERE migration_set = ?", (_SET,))  # noqa: S608
     return {str(row[0]) for row in rows}

@@ -15,23 +15,34 @@ from typing import Any
 import psycopg
 from psycopg import errors
 
-from hearth.core.ports.failures import Conflict, StorageFull, Unavailable, Unreachable, Unusable
-from hearth.core.retry import Failure
-from hearth.store.sql.database import InDoubt, Row, Value
-from hearth.store.sql.migrate import Migration, migrate, migrations, rebuild
-from hearth.store.sql.postgres_claim import Claim, Owned
-from hearth.store.sql.postgres_copy import PostgresInstant, create, fill, without_nul
-from hearth.store.sql.postgres_errors import classify
-from hearth.store.sql.postgres_line import (
-    RETRY_S,
-    Line,
-    Wire,
-    parsed,
-    place_of,
-    reason_of,
+from hearth.core.ports.errors import (
+    ConflictError,
+    DatabaseUnavailableError,
+    StorageFullError,
+    StorageOpenError,
+    StorageUnreachableError,
 )
+from hearth.core.retry import FailureKind
+from hearth.store.sql.database import CommitInDoubtError, Row, Value
+from hearth.store.sql.migrate import Migration, load_migrations, migrate, rebuild_schema
+from hearth.store.sql.postgres_claim import DatabaseClaim, FencingToken
+from hearth.store.sql.postgres_connection import (
+    RETRY_AFTER_S,
+    RawConnection,
+    Reconnector,
+    describe_database,
+    describe_error,
+    parse_postgres_url,
+)
+from hearth.store.sql.postgres_copy import (
+    PostgresSnapshot,
+    copy_from_sqlite,
+    create_sqlite,
+    replace_nul,
+)
+from hearth.store.sql.postgres_errors import classify
 
-_ROWS = 500
+_FETCH_SIZE = 500
 """Rows that the driver decodes at a time. The event loop cannot run meanwhile."""
 
 
@@ -41,13 +52,13 @@ class PostgresConnection:
     A transaction belongs to one wire: if the wire is lost, the transaction fails as a whole.
     """
 
-    marks: Mapping[type, str] = {int: "?::bigint", str: "?::text", bytes: "?::bytea"}
+    placeholders: Mapping[type, str] = {int: "?::bigint", str: "?::text", bytes: "?::bytea"}
 
-    def __init__(self, line: Line, claim: Claim | None = None) -> None:
+    def __init__(self, reconnector: Reconnector, claim: DatabaseClaim | None = None) -> None:
         """`claim` belongs to the connection that writes."""
-        self._line = line
+        self._reconnector = reconnector
         self._claim = claim
-        self.wire: Wire | None = None
+        self.raw: RawConnection | None = None
         """The wire of the open transaction."""
         self._n = 0
 
@@ -69,129 +80,135 @@ class PostgresConnection:
         """Return the rows of SELECT `columns` `source`."""
         cursor = self._run(f"SELECT {', '.join(columns)} {source}", parameters)
         found: list[list[Any]] = []
-        while rows := cursor.fetchmany(_ROWS):
+        while rows := cursor.fetchmany(_FETCH_SIZE):
             found += map(list, rows)
         return found
 
-    def among(self, column: str, values: Iterable[int]) -> tuple[str, Value]:
+    def in_condition(self, column: str, values: Iterable[int]) -> tuple[str, Value]:
         """Return the condition that `column` is one of `values`, and its parameter."""
         return f"{column} = ANY (?::bigint[])", _array(values)
 
     def table(self, **columns: Sequence[int]) -> tuple[str, list[Value]]:
         """Return a subquery with these columns of equal length, and its parameters."""
         chosen = ", ".join(f"unnest(?::bigint[]) AS {name}" for name in columns)
-        return f"(SELECT {chosen})", [_array(each) for each in columns.values()]
+        return f"(SELECT {chosen})", [_array(column) for column in columns.values()]
 
     def non_ascii(self, column: str) -> str:
         """Return the condition that a text has characters outside ASCII."""
         return f"octet_length({column}) > length({column})"
 
-    def in_hex(self, column: str) -> str:
+    def to_hex(self, column: str) -> str:
         """Return the expression for a column of bytes as hexadecimal text."""
         return f"upper(encode({column}, 'hex'))"
 
     def begin(self, write: bool) -> None:
         """Open a transaction. One that only reads sees a single state of the data."""
-        self.wire = self._line.wire()
+        self.raw = self._reconnector.get()
         if not write:
             self._run("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY", prepare=False)
         elif self._claim is None:
             self._run("BEGIN", prepare=False)
         else:
-            self._n, statement = self._claim.next()
-            said = self._run(f"BEGIN; {statement}", prepare=False)
-            said.nextset()
-            if said.rowcount == 0:
+            self._n, statement = self._claim.next_transaction()
+            result = self._run(f"BEGIN; {statement}", prepare=False)
+            result.nextset()
+            if result.rowcount == 0:
                 self.rollback()
-                raise Unavailable("Another node of this cluster writes now.", RETRY_S)
+                raise DatabaseUnavailableError(
+                    "Another node of this cluster writes now.", RETRY_AFTER_S
+                )
 
     def commit(self) -> None:
         """Make the transaction durable and end it.
 
-        Raises `InDoubt` if the server disappears before it confirms the commit of a write.
+        Raises `CommitInDoubtError` if the server disappears before it confirms the commit of a
+        write.
         """
-        wire, claim = self.wire, self._claim
-        assert wire is not None
+        raw, claim = self.raw, self._claim
+        assert raw is not None
         if claim is not None:
-            claim.doubt(self._n)
+            claim.set_in_doubt(self._n)
         try:
-            said = self._run("COMMIT", prepare=False).statusmessage
+            result = self._run("COMMIT", prepare=False).statusmessage
         except psycopg.Error as error:
             if claim is not None:
-                if wire.closed:
-                    raise InDoubt(self._n, error) from error
-                claim.doubt(None)
+                if raw.closed:
+                    raise CommitInDoubtError(self._n, error) from error
+                claim.set_in_doubt(None)
             raise
         if claim is not None:
-            claim.doubt(None)
-        self.wire, self._n = None, 0
-        if said != "COMMIT":  # A statement has failed, and its error was ignored.
+            claim.set_in_doubt(None)
+        self.raw, self._n = None, 0
+        if result != "COMMIT":  # A statement has failed, and its error was ignored.
             raise RuntimeError("the transaction was undone")
 
-    def took_place(self, n: int) -> bool:
-        """Return whether a commit in doubt took place. Raises `Unavailable` while nobody knows."""
-        self._line.wire()
+    def was_committed(self, n: int) -> bool:
+        """Return whether a commit in doubt took place.
+
+        Raises `DatabaseUnavailableError` while nobody knows.
+        """
+        self._reconnector.get()
         assert self._claim is not None
-        return self._claim.outcome(n)
+        return self._claim.pop_outcome(n)
 
     def rollback(self) -> None:
         """Undo the transaction, if one is open."""
-        wire, self.wire, self._n = self.wire, None, 0
-        if wire is None or wire.closed:
+        raw, self.raw, self._n = self.raw, None, 0
+        if raw is None or raw.closed:
             return
         try:
-            wire.execute(b"ROLLBACK")
+            raw.execute(b"ROLLBACK")
         except psycopg.Error as error:
-            self._line.lose(wire, reason_of(error))
+            self._reconnector.discard(raw, describe_error(error))
 
-    def enforce(self, on: bool) -> None:
+    def set_foreign_keys(self, on: bool) -> None:
         """Allow long statements while foreign keys are off: only migrations call this.
 
         PostgreSQL alters tables in place, so its foreign keys stay on.
         """
-        self._line.wire().be_patient(not on)
+        self._reconnector.get().allow_long_statements(not on)
 
-    def violations(self) -> list[str]:
+    def check_foreign_keys(self) -> list[str]:
         """Return nothing: PostgreSQL never lets a row refer to a missing one."""
         return []
 
-    def damage(self) -> list[str]:
+    def check_integrity(self) -> list[str]:
         """Return nothing: PostgreSQL has tools of its own for this, such as `pg_amcheck`."""
         return []
 
     def close(self) -> None:
         """Close the connection. No transaction may be open."""
-        self._line.close()
+        self._reconnector.close()
 
     def _run(
         self, sql: str, parameters: Sequence[Value] = (), *, prepare: bool | None = None
     ) -> psycopg.RawCursor[Any]:
-        wire = self.wire or self._line.wire()
-        cursor = psycopg.RawCursor(wire)
-        statement = numbered(sql) if prepare is None else sql.encode()
+        raw = self.raw or self._reconnector.get()
+        cursor = psycopg.RawCursor(raw)
+        statement = number_placeholders(sql) if prepare is None else sql.encode()
         try:
             return cursor.execute(statement, parameters or None, prepare=prepare)
         except psycopg.DataError:
-            if wire.info.transaction_status == psycopg.pq.TransactionStatus.INERROR or not any(
-                isinstance(each, str) and "\0" in each for each in parameters
+            if raw.info.transaction_status == psycopg.pq.TransactionStatus.INERROR or not any(
+                isinstance(parameter, str) and "\0" in parameter for parameter in parameters
             ):
                 raise
-            return cursor.execute(statement, [*map(without_nul, parameters)], prepare=prepare)
+            return cursor.execute(statement, [*map(replace_nul, parameters)], prepare=prepare)
         except psycopg.Error as error:
-            self._end(wire, error)
+            self._discard_if_broken(raw, error)
             raise
 
-    def _end(self, wire: Wire, error: psycopg.Error) -> None:
+    def _discard_if_broken(self, raw: RawConnection, error: psycopg.Error) -> None:
         """Give up a wire that an error has made useless."""
         useless = (errors.ReadOnlySqlTransaction, errors._WaitTimeout)  # pyright: ignore[reportPrivateUsage]
-        if wire.closed or isinstance(error, useless):
-            self._line.lose(wire, reason_of(error))
+        if raw.closed or isinstance(error, useless):
+            self._reconnector.discard(raw, describe_error(error))
 
 
-class Postgres:
+class PostgresEngine:
     """A PostgreSQL database that belongs to one data directory."""
 
-    words: Mapping[str, str] = {
+    keywords: Mapping[str, str] = {
         "ID": "BIGINT",
         "INTEGER": "BIGINT",
         "BYTES": "BYTEA",
@@ -202,7 +219,7 @@ class Postgres:
 
     # It converts rows of earlier versions, which no database of this engine has. Its SQL is for
     # SQLite only.
-    without = frozenset({"0018_pin_and_slowmode"})
+    skipped_migrations = frozenset({"0018_pin_and_slowmode"})
 
     readers = 2
 
@@ -212,114 +229,116 @@ class Postgres:
         id: str,
         *,
         new: bool,
-        keep: Callable[[], None] = lambda: None,
-        only_reads: bool = False,
-        owned: Owned | None = None,
+        save_id: Callable[[], None] = lambda: None,
+        readonly: bool = False,
+        fence: FencingToken | None = None,
     ) -> None:
-        """See `Claim` for the parameters. Raises `Unusable` for an invalid address.
+        """See `DatabaseClaim` for the parameters. Raises `StorageOpenError` for an invalid address.
 
-        With `only_reads`, another process of this server has the claim and writes.
+        With `readonly`, another process of this server has the claim and writes.
         """
-        self._only_reads = only_reads
+        self._readonly = readonly
         name = f"hearth-{secrets.token_hex(4)}"
-        self._writing = parsed(address, f"{name}-write")
-        self._reading = parsed(address, f"{name}-read")
-        self._claim = Claim(self._writing, id, new=new, keep=keep, owned=owned)
+        self._write_params = parse_postgres_url(address, f"{name}-write")
+        self._read_params = parse_postgres_url(address, f"{name}-read")
+        self._claim = DatabaseClaim(self._write_params, id, new=new, save_id=save_id, fence=fence)
 
     def connect(self, write: bool) -> PostgresConnection:
         """Return a new connection. The one that writes claims the database.
 
-        Raises `Unusable` if this server cannot use the database, and `Unreachable` if a later
-        attempt can succeed.
+        Raises `StorageOpenError` if this server cannot use the database, and
+        `StorageUnreachableError` if a later attempt can succeed.
         """
-        write = write and not self._only_reads
-        parameters = self._writing if write else self._reading
+        write = write and not self._readonly
+        parameters = self._write_params if write else self._read_params
         try:
             if write:
-                return PostgresConnection(Line(parameters, self._claim.take), self._claim)
-            return PostgresConnection(Line(parameters, lambda wire: None))
+                return PostgresConnection(Reconnector(parameters, self._claim.acquire), self._claim)
+            return PostgresConnection(Reconnector(parameters, lambda raw: None))
         except psycopg.Error as error:
             text = (
-                f"Hearth cannot use {place_of(parameters)}: {reason_of(error)}. Check metadata in"
+                f"Hearth cannot use {describe_database(parameters)}: {describe_error(error)}. Check metadata in"
                 " section [storage], and run `hearth doctor database`."
             )
-            if classify(error) is Failure.TEMPORARY:
-                raise Unreachable(text, "metadata") from error
-            raise Unusable(text) from error
+            if classify(error) is FailureKind.TEMPORARY:
+                raise StorageUnreachableError(text, "metadata") from error
+            raise StorageOpenError(text) from error
 
-    def instant(self) -> PostgresInstant:
+    def open_snapshot(self) -> PostgresSnapshot:
         """Return a copy of the data that can begin at any moment."""
-        return PostgresInstant(self._reading)
+        return PostgresSnapshot(self._read_params)
 
-    def fill(self, source: Path, *, renew: bool = False) -> None:
+    def load_sqlite(self, source: Path, *, overwrite: bool = False) -> None:
         """Fill the empty database with an SQLite file of any version, whole or not at all.
 
-        With `renew`, replace what the database has. Raises `Unusable`.
+        With `overwrite`, replace what the database has. Raises `StorageOpenError`.
         """
-        create(source)
+        create_sqlite(source)
         connection = self.connect(write=True)
         try:
-            migrate(connection, self.words, migrations(self.without))
-            connection.enforce(False)
+            migrate(connection, self.keywords, load_migrations(self.skipped_migrations))
+            connection.set_foreign_keys(False)
             connection.begin(write=True)
-            assert connection.wire is not None
-            fill(connection.wire, source, self._writing, renew=renew)
+            assert connection.raw is not None
+            copy_from_sqlite(connection.raw, source, self._write_params, overwrite=overwrite)
             connection.commit()
         except psycopg.Error as error:
             connection.rollback()
-            place = place_of(self._writing)
-            raise Unusable(f"{place} cannot be filled: {reason_of(error)}.") from error
+            database = describe_database(self._write_params)
+            raise StorageOpenError(
+                f"{database} cannot be filled: {describe_error(error)}."
+            ) from error
         except BaseException:
             connection.rollback()
             raise
         finally:
             connection.close()
 
-    def go_back(
+    def roll_back(
         self,
         source: Path,
         schema: Sequence[Migration],
         tables: Sequence[str],
-        also: Callable[[PostgresConnection], None],
+        before_commit: Callable[[PostgresConnection], None],
     ) -> None:
         """Replace `tables` by the SQLite file `source` with its earlier `schema`, all at once.
 
-        `also` runs in the same transaction. Raises `Unusable`.
+        `before_commit` runs in the same transaction. Raises `StorageOpenError`.
         """
         with closing(self.connect(write=True)) as connection:
             try:
-                connection.enforce(False)
+                connection.set_foreign_keys(False)
                 connection.begin(write=True)
-                assert connection.wire is not None
-                rebuild(connection, self.words, schema, tables)
-                fill(connection.wire, source, self._writing)
-                also(connection)
+                assert connection.raw is not None
+                rebuild_schema(connection, self.keywords, schema, tables)
+                copy_from_sqlite(connection.raw, source, self._write_params)
+                before_commit(connection)
                 connection.commit()
-            except (psycopg.Error, InDoubt) as error:
-                place = place_of(self._writing)
-                raise Unusable(
-                    f"The rollback of {place} failed: {reason_of(error)}. Run the command again."
+            except (psycopg.Error, CommitInDoubtError) as error:
+                database = describe_database(self._write_params)
+                raise StorageOpenError(
+                    f"The rollback of {database} failed: {describe_error(error)}. Run the command again."
                 ) from error
 
-    def meaning(self, error: Exception) -> Exception:
+    def translate_error(self, error: Exception) -> Exception:
         """Return an error of the ports for an error of PostgreSQL, else `error`."""
         if isinstance(error, errors.UniqueViolation | errors.ForeignKeyViolation):
-            return Conflict(str(error))
+            return ConflictError(str(error))
         if isinstance(error, errors.NumericValueOutOfRange):
             return OverflowError(str(error))  # As sqlite3 raises it.
         if isinstance(error, errors.DiskFull):
-            text = f"The disk of {place_of(self._writing)} is full: {reason_of(error)}."
-            return StorageFull(text)
+            text = f"The disk of {describe_database(self._write_params)} is full: {describe_error(error)}."
+            return StorageFullError(text)
         failure = classify(error)
-        if failure is Failure.ITEM:
+        if failure is FailureKind.ITEM:
             return error
-        verb = "does not answer" if failure is Failure.TEMPORARY else "refuses a request"
-        text = f"{place_of(self._writing)} {verb}: {reason_of(error)}."
-        return Unavailable(text[0].upper() + text[1:], RETRY_S, failure)
+        verb = "does not answer" if failure is FailureKind.TEMPORARY else "refuses a request"
+        text = f"{describe_database(self._write_params)} {verb}: {describe_error(error)}."
+        return DatabaseUnavailableError(text[0].upper() + text[1:], RETRY_AFTER_S, failure)
 
 
 @lru_cache(4096)
-def numbered(sql: str) -> bytes:
+def number_placeholders(sql: str) -> bytes:
     """Return a statement with PostgreSQL's marks: `?` becomes $1, $2 and so on, and `?1` $1."""
     numbers = count(1)
 

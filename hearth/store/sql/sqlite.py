@@ -10,19 +10,24 @@ from typing import Any
 
 import msgspec
 
-from hearth.core.ports.failures import Conflict, StorageFull, Unavailable, Unusable
-from hearth.core.retry import Failure
-from hearth.store.free_space import disk_full, free_bytes
-from hearth.store.sql.database import Connection, Database, Row, Value
+from hearth.core.ports.errors import (
+    ConflictError,
+    DatabaseUnavailableError,
+    StorageFullError,
+    StorageOpenError,
+)
+from hearth.core.retry import FailureKind
+from hearth.store.free_space import disk_full_error, free_bytes
+from hearth.store.sql.database import Database, Row, SqlConnection, Value
 from hearth.store.sql.sqlite_tools import sqlite_tools
 
-_COPY_CACHE_KIB = 256
+_READONLY_CACHE_KIB = 256
 """Page cache of a connection in a worker. Each write of the owner empties it anyway."""
 
 _BUSY_TIMEOUT_MS = 10_000
 """Maximum wait for another process, such as an operator's shell or a backup program."""
 
-_CONFLICT = frozenset(
+_CONFLICT_CODES = frozenset(
     {
         sqlite3.SQLITE_CONSTRAINT_UNIQUE,
         sqlite3.SQLITE_CONSTRAINT_PRIMARYKEY,
@@ -30,7 +35,7 @@ _CONFLICT = frozenset(
     }
 )
 
-_FULL = frozenset(
+_DISK_FULL_CODES = frozenset(
     {
         sqlite3.SQLITE_FULL,
         # SQLite reports a quota and a full shared-memory file by these codes.
@@ -39,19 +44,19 @@ _FULL = frozenset(
     }
 )
 
-_UNAVAILABLE = {
-    sqlite3.SQLITE_BUSY: Failure.TEMPORARY,  # Another program holds the write lock.
-    sqlite3.SQLITE_PROTOCOL: Failure.TEMPORARY,  # A lost race for a WAL lock.
-    sqlite3.SQLITE_CANTOPEN: Failure.OPERATOR,
-    sqlite3.SQLITE_IOERR: Failure.OPERATOR,
-    sqlite3.SQLITE_NOLFS: Failure.OPERATOR,
-    sqlite3.SQLITE_PERM: Failure.OPERATOR,
+_UNAVAILABLE_CODES = {
+    sqlite3.SQLITE_BUSY: FailureKind.TEMPORARY,  # Another program holds the write lock.
+    sqlite3.SQLITE_PROTOCOL: FailureKind.TEMPORARY,  # A lost race for a WAL lock.
+    sqlite3.SQLITE_CANTOPEN: FailureKind.OPERATOR,
+    sqlite3.SQLITE_IOERR: FailureKind.OPERATOR,
+    sqlite3.SQLITE_NOLFS: FailureKind.OPERATOR,
+    sqlite3.SQLITE_PERM: FailureKind.OPERATOR,
 }
 """Primary result codes after which the same statement can succeed later."""
 
-_RETRY_S = 5
+_RETRY_AFTER_S = 5
 
-_PAGES, _PAGE_BYTES = 1_024, 4_096
+_BACKUP_PAGES, _PAGE_BYTES = 1_024, 4_096
 """Pages that are copied at a time, and the size of each."""
 
 _COPY_SUFFIX = ".compacting"
@@ -63,14 +68,14 @@ _FLUSH_PAGES, _CANCEL_STEPS = 256, 500_000
 
 
 class SqliteConnection:
-    """`Connection` on sqlite3 in autocommit mode, where only `begin` opens a transaction."""
+    """`SqlConnection` on sqlite3 in autocommit mode, where only `begin` opens a transaction."""
 
-    marks: Mapping[type, str] = {int: "?", str: "?", bytes: "?"}
+    placeholders: Mapping[type, str] = {int: "?", str: "?", bytes: "?"}
 
     def __init__(self, raw: sqlite3.Connection) -> None:
         self._raw = raw
 
-    def now_and_then(self, work: Callable[[], None]) -> None:
+    def set_progress_handler(self, work: Callable[[], None]) -> None:
         """Call `work` after every few hundred steps of a statement."""
         self._raw.set_progress_handler(work, 300)
 
@@ -102,7 +107,7 @@ class SqliteConnection:
         row = self._raw.execute(sql, parameters).fetchone()
         return _decode_rows(row[0])
 
-    def among(self, column: str, values: Iterable[int]) -> tuple[str, Value]:
+    def in_condition(self, column: str, values: Iterable[int]) -> tuple[str, Value]:
         """Return the condition that `column` is one of `values`, and its parameter."""
         # The statement stays the same for any number of values, so SQLite can keep it prepared.
         parameter = msgspec.json.encode(list(values)).decode()
@@ -119,7 +124,7 @@ class SqliteConnection:
         """Return the condition that a text has characters outside ASCII."""
         return f"length(CAST({column} AS BLOB)) > length({column})"
 
-    def in_hex(self, column: str) -> str:
+    def to_hex(self, column: str) -> str:
         """Return the expression for a column of bytes as hexadecimal text."""
         return f"hex({column})"
 
@@ -131,7 +136,7 @@ class SqliteConnection:
         """Make the transaction durable and end it."""
         self._raw.execute("COMMIT")
 
-    def took_place(self, n: int) -> bool:
+    def was_committed(self, n: int) -> bool:
         """Never called: a commit to a file is never in doubt."""
         raise NotImplementedError
 
@@ -141,7 +146,7 @@ class SqliteConnection:
         if self._raw.in_transaction:
             self._raw.execute("ROLLBACK")
 
-    def enforce(self, on: bool) -> None:
+    def set_foreign_keys(self, on: bool) -> None:
         """Switch foreign keys on or off, outside a transaction.
 
         Rebuilding a table needs them off. Otherwise DROP TABLE first deletes its rows, and the rows
@@ -149,21 +154,21 @@ class SqliteConnection:
         """
         self._raw.execute(f"PRAGMA foreign_keys = {int(on)}")
 
-    def violations(self) -> list[str]:
+    def check_foreign_keys(self) -> list[str]:
         """Return a sentence for each row that refers to a missing row."""
         return [
             f"Row {rowid} of table {table} names a row of {parent} that does not exist."
             for table, rowid, parent, _ in self._raw.execute("PRAGMA foreign_key_check")
         ]
 
-    def damage(self) -> list[str]:
+    def check_integrity(self) -> list[str]:
         """Return a sentence for each damaged table, or for damage outside of all tables."""
-        if (whole := self._integrity("")) is None:
+        if (file_fault := self._integrity("")) is None:
             return []
         names = sqlite_tools(self._raw).table_names()
         damaged = {name: fault for name in names if (fault := self._integrity(name)) is not None}
         if not damaged:
-            return [f"SQLite finds damage: {whole}."]
+            return [f"SQLite finds damage: {file_fault}."]
         return [f"Table {name} is damaged: {fault}." for name, fault in damaged.items()]
 
     def _integrity(self, table: str) -> str | None:
@@ -181,7 +186,7 @@ class SqliteConnection:
 
         `secure_delete` alone leaves copies of rows behind when pages are rebalanced. A plain VACUUM
         would put its copy into the system's temporary directory. The file changes in one
-        transaction. Raises `StorageFull`, `Unusable`, sqlite3.Error.
+        transaction. Raises `StorageFullError`, `StorageOpenError`, sqlite3.Error.
         """
         raw = self._raw
         path = Path(raw.execute("PRAGMA database_list").fetchone()[2])
@@ -193,13 +198,13 @@ class SqliteConnection:
         def flush(*progress: int) -> None:
             """Flush in small steps, because new messages would wait behind a large one."""
             if cancelled():
-                raise Unusable("The compaction was cancelled.")
+                raise StorageOpenError("The compaction was cancelled.")
             with open(f"{path}-wal", "rb") as wal:
                 os.fsync(wal.fileno())
 
         used_bytes = (pragma("page_count") - pragma("freelist_count")) * pragma("page_size")
         if free_bytes(path) < (needed := (3 if fts_tables else 2) * used_bytes + reserve_bytes):
-            raise disk_full(path.parent, needed)
+            raise disk_full_error(path.parent, needed)
         raw.set_progress_handler(cancelled, _CANCEL_STEPS)
         try:
             for table in fts_tables:
@@ -208,42 +213,42 @@ class SqliteConnection:
             copy.touch(0o600)
             raw.execute("VACUUM INTO ?", (str(copy),))
             if pragma("data_version") != version:
-                raise Unusable(f"Another program is writing to {path}.")
+                raise StorageOpenError(f"Another program is writing to {path}.")
             # If the copy was deleted, a writable connection would put an empty one in its place.
             with closing(sqlite3.connect(f"{copy.as_uri()}?mode=ro", uri=True)) as source:
                 if source.execute(_COUNT_SCHEMA).fetchall() != self.all(_COUNT_SCHEMA):
-                    raise Unusable(f"Another program has changed {copy}.")
+                    raise StorageOpenError(f"Another program has changed {copy}.")
                 source.backup(raw, pages=_FLUSH_PAGES, progress=flush)
         finally:
             raw.set_progress_handler(None, 0)
             copy.unlink(missing_ok=True)
             is_blocked = pragma("wal_checkpoint(TRUNCATE)")
         if is_blocked:
-            raise Unusable(f"A long read keeps old pages of {path} in use.")
+            raise StorageOpenError(f"A long read keeps old pages of {path} in use.")
 
     def close(self) -> None:
         """Close the connection. No transaction may be open."""
         self._raw.close()
 
 
-class Sqlite:
+class SqliteEngine:
     """SQLite on a file, or in memory for tests. Memory is lost after `close`.
 
-    With `only_reads`, no connection can write, because another process does.
+    With `readonly`, no connection can write, because another process does.
     """
 
-    words: Mapping[str, str] = {"ID": "INTEGER", "BYTES": "BLOB", "STRICT": "STRICT"}
-    without: frozenset[str] = frozenset()
+    keywords: Mapping[str, str] = {"ID": "INTEGER", "BYTES": "BLOB", "STRICT": "STRICT"}
+    skipped_migrations: frozenset[str] = frozenset()
 
-    def __init__(self, path: Path | None, readers: int = 2, *, only_reads: bool = False) -> None:
+    def __init__(self, path: Path | None, readers: int = 2, *, readonly: bool = False) -> None:
         self._path = path
-        self._only_reads = only_reads
+        self._readonly = readonly
         # Connections to the same memory lock whole tables and never wait, so tests use only one.
         self.readers = readers if path else 0
 
     def connect(self, write: bool) -> SqliteConnection:
         """Return a new connection. A new file is readable by its owner only."""
-        write = write and not self._only_reads
+        write = write and not self._readonly
         if self._path and write:
             self._path.touch(mode=0o600)
             for suffix in (_COPY_SUFFIX, f"{_COPY_SUFFIX}-journal"):  # A crash can leave them.
@@ -258,8 +263,8 @@ class Sqlite:
         pragmas = [f"busy_timeout = {_BUSY_TIMEOUT_MS}", "foreign_keys = ON", "secure_delete = ON"]
         # WAL lets readers work beside the writer. FULL puts a commit on the disk before it returns.
         pragmas += ["journal_mode = WAL", "synchronous = FULL"] if write else ["query_only = ON"]
-        if self._only_reads:
-            pragmas.append(f"cache_size = -{_COPY_CACHE_KIB}")
+        if self._readonly:
+            pragmas.append(f"cache_size = -{_READONLY_CACHE_KIB}")
         try:
             for pragma in pragmas:
                 raw.execute(f"PRAGMA {pragma}")
@@ -268,28 +273,30 @@ class Sqlite:
             raise
         return SqliteConnection(raw)
 
-    def instant(self) -> "SqliteInstant":
+    def open_snapshot(self) -> "SqliteSnapshot":
         """Return a copy of the data that can begin at any moment."""
         assert self._path is not None, "data in memory have no copy"
-        return SqliteInstant(self._path)
+        return SqliteSnapshot(self._path)
 
-    def meaning(self, error: Exception) -> Exception:
+    def translate_error(self, error: Exception) -> Exception:
         """Return an error of the ports for an error of SQLite, else `error`."""
         code: int | None = getattr(error, "sqlite_errorcode", None)
         if code is None:
             return error
-        if code in _CONFLICT:
-            return Conflict(str(error))
+        if code in _CONFLICT_CODES:
+            return ConflictError(str(error))
         folder = Path() if self._path is None else self._path.parent
-        if code in _FULL:
-            return disk_full(folder)
+        if code in _DISK_FULL_CODES:
+            return disk_full_error(folder)
         # The low byte is the kind of the error: a file may be read-only for several reasons.
         if code & 0xFF == sqlite3.SQLITE_READONLY:
-            return StorageFull(f"{self._path} cannot be written: {error}.", "disk read-only")
+            return StorageFullError(f"{self._path} cannot be written: {error}.", "disk read-only")
         if code & 0xFF in (sqlite3.SQLITE_NOTADB, sqlite3.SQLITE_CORRUPT):
-            return Unusable(f"{self._path} cannot be read: {error}.")
-        if failure := _UNAVAILABLE.get(code & 0xFF):
-            return Unavailable(f"{self._path} cannot be used: {error}.", _RETRY_S, failure)
+            return StorageOpenError(f"{self._path} cannot be read: {error}.")
+        if failure := _UNAVAILABLE_CODES.get(code & 0xFF):
+            return DatabaseUnavailableError(
+                f"{self._path} cannot be used: {error}.", _RETRY_AFTER_S, failure
+            )
         return error
 
 
@@ -297,7 +304,7 @@ async def compact_sqlite(database: Database, reserve_bytes: int, *fts_tables: st
     """Run `SqliteConnection.compact`. Reads go on meanwhile, and writes wait."""
     cancelled = threading.Event()
 
-    def compact(connection: Connection) -> None:
+    def compact(connection: SqlConnection) -> None:
         assert isinstance(connection, SqliteConnection)
         connection.compact(reserve_bytes, cancelled.is_set, *fts_tables)
 
@@ -307,7 +314,7 @@ async def compact_sqlite(database: Database, reserve_bytes: int, *fts_tables: st
         cancelled.set()
 
 
-class SqliteInstant:
+class SqliteSnapshot:
     """The data as they were when `begin` was called, until `close`."""
 
     def __init__(self, path: Path) -> None:
@@ -324,7 +331,7 @@ class SqliteInstant:
         # SQLite begins its transaction with the first read.
         self._raw.execute("SELECT count(*) FROM sqlite_master").fetchone()
 
-    def copy(self, target: Path, breathe: Callable[[int], None]) -> None:
+    def copy(self, target: Path, checkpoint: Callable[[int], None]) -> None:
         """Write the data to the new SQLite file `target`."""
         copy = sqlite3.connect(target, isolation_level=None)
         try:
@@ -332,16 +339,16 @@ class SqliteInstant:
                 copy.execute(f"PRAGMA {pragma}")
 
             def progress(status: int, remaining: int, total: int) -> None:
-                breathe(_PAGES * _PAGE_BYTES)
+                checkpoint(_BACKUP_PAGES * _PAGE_BYTES)
 
-            self._raw.backup(copy, pages=_PAGES, progress=progress)
+            self._raw.backup(copy, pages=_BACKUP_PAGES, progress=progress)
         finally:
             copy.close()
 
     def rows(self, table: str, columns: list[str]) -> Iterator[list[tuple[Any, ...]]]:
         """Yield all rows of a table, some at a time."""
         cursor = self._raw.execute(f"SELECT {', '.join(columns)} FROM {table}")  # noqa: S608
-        while rows := cursor.fetchmany(_PAGES):
+        while rows := cursor.fetchmany(_BACKUP_PAGES):
             yield rows
 
     def close(self) -> None:

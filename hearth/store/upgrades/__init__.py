@@ -1,1 +1,1 @@
-"""Upgrades and the way back: snapshots of the data, rollbacks, and the program's own file."""
+"""Pre-upgrade snapshots, rollbacks and replacement of the executable."""

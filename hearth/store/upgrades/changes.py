@@ -11,17 +11,17 @@ import lmdb
 import msgspec
 from msgspec import Struct
 
+from hearth.core.backups.manifest import MESSAGES_FILE, METADATA_FILE
 from hearth.core.ids import created_ms
-from hearth.core.ports.backups import MESSAGES, METADATA
-from hearth.core.record import BadRecord, decode, verify
-from hearth.core.wire import timestamp
-from hearth.store.copying import Copier
-from hearth.store.sql.migrate import migrate, migrations
-from hearth.store.sql.sqlite import Sqlite
+from hearth.core.messages.record import CorruptRecordError, decode_record, verify_checksum
+from hearth.core.serialization import timestamp
+from hearth.store.filesystem import FileCopier
+from hearth.store.sql.migrate import load_migrations, migrate
+from hearth.store.sql.sqlite import SqliteEngine
 from hearth.store.sql.sqlite_tools import column_names, sqlite_tools
-from hearth.store.upgrades.metadata import Schema, frozen, table_names
+from hearth.store.upgrades.metadata import Schema, open_immutable, table_names
 
-EXPORT = "messages.jsonl"
+EXPORT_FILE = "messages.jsonl"
 """File with one line for each message that is new or was edited."""
 
 _SUBJECTS = {
@@ -56,7 +56,7 @@ _SUBJECTS = {
 Rows = Iterator[tuple[bytes, bytes]]
 
 
-class Changed(Struct, frozen=True):
+class ChangeCount(Struct, frozen=True):
     """How many things of one kind were added, changed and deleted."""
 
     subject: str
@@ -66,34 +66,38 @@ class Changed(Struct, frozen=True):
 
 
 def find_changes(
-    earlier: Path, later: Path, schema: Schema, copier: Copier, scratch: Path
-) -> list[Changed]:
-    """Return what differs between two backups, and write `EXPORT` into the later one.
+    earlier: Path, later: Path, schema: Schema, copier: FileCopier, scratch: Path
+) -> list[ChangeCount]:
+    """Return what differs between two backups, and write `EXPORT_FILE` into the later one.
 
     `schema` is that of `later`. `scratch` is a file for temporary use.
     """
     kinds = Counter[str]()
-    with frozen(later / METADATA) as sql:
-        copier.write(_lines(earlier, later, sql, kinds), later / EXPORT)
-    found = [Changed("messages", **kinds)]
-    with _rows(earlier, b"pins") as before, _rows(later, b"pins") as after:
-        found.append(Changed("pins", **Counter(each[0] for each in _differences(before, after))))
-    with _rows(earlier, b"marks") as before, _rows(later, b"marks") as after:
-        kinds = Counter(each[0] for each in _differences(before, after))
-        found.append(Changed("reactions", **kinds))
+    with open_immutable(later / METADATA_FILE) as sql:
+        copier.write(_export_lines(earlier, later, sql, kinds), later / EXPORT_FILE)
+    found = [ChangeCount("messages", **kinds)]
+    with _open_rows(earlier, b"pins") as before, _open_rows(later, b"pins") as after:
+        found.append(ChangeCount("pins", **Counter(each[0] for each in _diff_rows(before, after))))
+    with _open_rows(earlier, b"marks") as before, _open_rows(later, b"marks") as after:
+        kinds = Counter(each[0] for each in _diff_rows(before, after))
+        found.append(ChangeCount("reactions", **kinds))
     # The changes of the migrations themselves are nothing that anybody wrote.
-    shutil.copyfile(earlier / METADATA, scratch)
-    with closing(Sqlite(scratch).connect(write=True)) as connection:
-        migrate(connection, Sqlite.words, [each for each in migrations() if each.name in schema])
+    shutil.copyfile(earlier / METADATA_FILE, scratch)
+    with closing(SqliteEngine(scratch).connect(write=True)) as connection:
+        migrate(
+            connection,
+            SqliteEngine.keywords,
+            [each for each in load_migrations() if each.name in schema],
+        )
     # sqlite-utils cannot inspect an attached database, so `scratch` is also opened directly.
-    with frozen(later / METADATA) as sql, frozen(scratch) as earlier_sql:
+    with open_immutable(later / METADATA_FILE) as sql, open_immutable(scratch) as earlier_sql:
         sql.execute("ATTACH ? AS earlier", (f"{scratch.absolute().as_uri()}?immutable=1",))
         tables = table_names(sql)
-        found += [_changed(sql, earlier_sql, table) for table in _SUBJECTS if table in tables]
+        found += [_diff_table(sql, earlier_sql, table) for table in _SUBJECTS if table in tables]
     return [each for each in found if each.new or each.changed or each.deleted]
 
 
-def _changed(sql: sqlite3.Connection, earlier: sqlite3.Connection, table: str) -> Changed:
+def _diff_table(sql: sqlite3.Connection, earlier: sqlite3.Connection, table: str) -> ChangeCount:
     """Compare a table with that of the database `earlier`, in the columns that both have."""
     present = column_names(sql, table)
     shared = [name for name in column_names(earlier, table) if name in present]
@@ -106,13 +110,13 @@ def _changed(sql: sqlite3.Connection, earlier: sqlite3.Connection, table: str) -
         return sql.execute(f"SELECT count(*) FROM ({rows})").fetchone()[0]  # noqa: S608
 
     if not columns:
-        return Changed(_SUBJECTS[table])
+        return ChangeCount(_SUBJECTS[table])
     new = only(key, "main", "earlier")
     changed = only(columns, "main", "earlier") - new
-    return Changed(_SUBJECTS[table], new, changed, only(key, "earlier", "main"))
+    return ChangeCount(_SUBJECTS[table], new, changed, only(key, "earlier", "main"))
 
 
-def _lines(
+def _export_lines(
     earlier: Path, later: Path, sql: sqlite3.Connection, kinds: Counter[str]
 ) -> Iterator[bytes]:
     """Yield a line for each new or edited message, and count all differences in `kinds`."""
@@ -121,11 +125,11 @@ def _lines(
         row = sql.execute(f"SELECT {column} FROM {table} WHERE id = ?", (id,)).fetchone()  # noqa: S608
         return row and row[0]
 
-    with _rows(earlier, b"messages") as before, _rows(later, b"messages") as after:
-        for kind, key, stored in _differences(before, after):
+    with _open_rows(earlier, b"messages") as before, _open_rows(later, b"messages") as after:
+        for kind, key, stored in _diff_rows(before, after):
             kinds[kind] += 1
-            with suppress(BadRecord):  # It is deleted, or damaged.
-                message = decode(verify(key, stored))
+            with suppress(CorruptRecordError):  # It is deleted, or damaged.
+                message = decode_record(verify_checksum(key, stored))
                 line = {
                     "change": kind,
                     "id": str(message.id),
@@ -137,24 +141,24 @@ def _lines(
                     or name("username", "users", message.author_id),
                     "content": message.text,
                     "attachments": [
-                        {"filename": each.filename, "sha256": each.blob.hex()}
-                        for each in message.attachments
+                        {"filename": attachment.filename, "sha256": attachment.blob.hex()}
+                        for attachment in message.attachments
                     ],
                 }
                 yield msgspec.json.encode(line) + b"\n"
 
 
 @contextmanager
-def _rows(backup: Path, table: bytes) -> Generator[Rows]:
+def _open_rows(backup: Path, table: bytes) -> Generator[Rows]:
     """Return the rows of a table of the message log, in the order of their keys."""
-    folder = str((backup / MESSAGES).parent)
+    folder = str((backup / MESSAGES_FILE).parent)
     with lmdb.open(folder, readonly=True, lock=False, max_dbs=16) as env, env.begin() as txn:
-        is_there = txn.get(table) is not None
-        yield iter(txn.cursor(env.open_db(table, txn=txn, create=False)) if is_there else ())
+        exists = txn.get(table) is not None
+        yield iter(txn.cursor(env.open_db(table, txn=txn, create=False)) if exists else ())
 
 
-def _differences(before: Rows, after: Rows) -> Iterator[tuple[str, bytes, bytes]]:
-    """Yield each row that differs: a field of `Changed`, its key, and its later value."""
+def _diff_rows(before: Rows, after: Rows) -> Iterator[tuple[str, bytes, bytes]]:
+    """Yield each row that differs: a field of `ChangeCount`, its key, and its later value."""
     old = next(before, None)
     for key, value in after:
         while old is not None and old[0] < key:

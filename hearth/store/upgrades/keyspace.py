@@ -5,20 +5,26 @@ from contextlib import closing, contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from hearth.core.ports.failures import StorageAway, Unreachable
-from hearth.store.message_place import FOLDER, connect, known_id, require_driver, unnamed
-from hearth.store.moving_state import write
+from hearth.core.ports.errors import StorageUnavailableError, StorageUnreachableError
+from hearth.store.data_directory import CASSANDRA_ID_FILE
+from hearth.store.messages.backend import (
+    MESSAGES_DIR,
+    connect_keyspace,
+    missing_keyspace_error,
+    read_keyspace_id,
+    require_driver,
+)
+from hearth.store.transfer.state import write_atomic
 from hearth.store.upgrades.metadata import StoredMetadata
-from hearth.store.whole import CLUSTERED
 
 if TYPE_CHECKING:
-    from hearth.store.cassandra.line import Line
+    from hearth.store.cassandra.connection import CassandraConnection
 
 
-class Keyspace:
+class StoredKeyspace:
     """The keyspace at `address`, which has the messages of the data directory `data`.
 
-    All methods can raise `Unusable` and `Unreachable`.
+    All methods can raise `StorageOpenError` and `StorageUnreachableError`.
     """
 
     def __init__(self, data: Path, address: str, map_size_bytes: int) -> None:
@@ -30,8 +36,8 @@ class Keyspace:
         `lease` is the newest epoch of a cluster. The claim comes first: if another server still
         runs, it must keep its messages.
         """
-        with metadata.connected(claim=True):
-            connect(
+        with metadata.connect(claim=True):
+            connect_keyspace(
                 self._data,
                 self._address,
                 self._map_size_bytes,
@@ -42,63 +48,71 @@ class Keyspace:
 
     def id(self) -> str:
         """Return the ID that ties the keyspace to data directories, or an empty text."""
-        return self._facts().get("id", "")
+        return self._read_state().get("id", "")
 
     def has_nodes(self) -> bool:
         """Return whether a node of a cluster was the last one to open the keyspace."""
-        return "lease" in self._facts()
+        return "lease" in self._read_state()
 
-    def leave(self) -> None:
+    def release(self) -> None:
         """Keep all servers out, also those of earlier versions, until `refill` is done."""
-        with self._line() as line:
-            from hearth.store.cassandra.moving import leave
+        with self._connect() as connection:
+            from hearth.store.cassandra.transfer import release_keyspace
 
-            leave(line)
+            release_keyspace(connection)
 
     def refill(self, id: str) -> None:
         """Replace all messages by those of the copy, under a new ID. This can be repeated.
 
         Because of the new ID, no other copy of the replaced messages counts any more.
         """
-        facts = self._facts()
-        if facts.get("id") == id and "filling" not in facts:
+        state = self._read_state()
+        if state.get("id") == id and "filling" not in state:
             return
-        with self._line() as line:
-            from hearth.store.cassandra.moving import copy_in
+        with self._connect() as connection:
+            from hearth.store.cassandra.transfer import copy_to_keyspace
 
-            copy_in(self._data / FOLDER, line.place, id, self._keep, self._map_size_bytes)
+            copy_to_keyspace(
+                self._data / MESSAGES_DIR,
+                connection.location,
+                id,
+                self._save_id,
+                self._map_size_bytes,
+            )
 
-    def _keep(self, id: str) -> None:
-        write(self._data / CLUSTERED, f"{id}\n".encode())
+    def _save_id(self, id: str) -> None:
+        write_atomic(self._data / CASSANDRA_ID_FILE, f"{id}\n".encode())
 
-    def _facts(self) -> dict[str, str]:
-        with self._line() as line:
-            from hearth.store.cassandra.opening import server
+    def _read_state(self) -> dict[str, str]:
+        with self._connect() as connection:
+            from hearth.store.cassandra.keyspace import read_server_table
 
-            return server(line)
+            return read_server_table(connection)
 
     @contextmanager
-    def _line(self) -> Generator["Line"]:
+    def _connect(self) -> Generator["CassandraConnection"]:
         """Connect. Only then can the modules for Cassandra be imported."""
         require_driver()
-        from hearth.store.cassandra.address import parsed
-        from hearth.store.cassandra.line import Line
+        from hearth.store.cassandra.connection import CassandraConnection
+        from hearth.store.cassandra.url import parse_cassandra_url
 
-        place = parsed(self._address)
+        location = parse_cassandra_url(self._address)
         try:
-            with closing(Line(place)) as line:
-                yield line
-        except StorageAway as error:
-            raise Unreachable(f"Hearth cannot use {place.name}: {error}", "messages") from error
+            with closing(CassandraConnection(location)) as connection:
+                yield connection
+        except StorageUnavailableError as error:
+            raise StorageUnreachableError(
+                f"Hearth cannot use {location.name}: {error}", "messages"
+            ) from error
 
 
-def keyspace_of(data: Path, address: str | None, map_size_bytes: int) -> Keyspace | None:
+def get_keyspace(data: Path, address: str | None, map_size_bytes: int) -> StoredKeyspace | None:
     """Return the keyspace of a data directory, or None if its messages are on the disk alone.
 
-    `address` is the setting `messages`. Raises `Unusable` if it is missing.
+    `address` is the setting `messages`. Raises `StorageOpenError` if it is missing.
     """
-    if not known_id(data):
+    if not read_keyspace_id(data):
         return None
     if address is None:
-        raise unnamed(data)
-    return Keyspace(data, address, map_size_bytes)
+        raise missing_keyspace_error(data)
+    return StoredKeyspace(data, address, map_size_bytes)

@@ -19,41 +19,53 @@ import lmdb
 import msgspec
 from msgspec import Struct
 
-from hearth.core.ports.backups import BLOBS, KEY, MANIFEST, MESSAGES, METADATA, Manifest
-from hearth.core.ports.failures import StorageFull, Unusable
-from hearth.store.carrying import at_rest, carry_deletions
-from hearth.store.copying import Copier, flush, part_of
-from hearth.store.file_move import is_moving
-from hearth.store.message_place import known_id
-from hearth.store.moving_state import write
-from hearth.store.upgrades.changes import Changed, find_changes
-from hearth.store.upgrades.keyspace import Keyspace
-from hearth.store.upgrades.metadata import StoredMetadata, known_schema
-from hearth.store.upgrades.nodes import Nodes
-from hearth.store.upgrades.snapshot import (
-    FOLDER,
-    KEPT,
-    REPORT,
-    ROLLBACK,
-    SNAPSHOT,
-    UNFINISHED,
-    Upgrade,
-    discard,
-    forget_derived,
-    last_upgrade,
-    note_version,
-    staged,
-    tidy,
+from hearth.core.backups.manifest import (
+    BLOBS_DIR,
+    KEY_FILE,
+    MANIFEST_FILE,
+    MESSAGES_FILE,
+    METADATA_FILE,
+    BackupManifest,
 )
-from hearth.store.upgrades.still_backup import back_up, bucket_of, copy_verified, link_blobs
+from hearth.core.ports.errors import StorageFullError, StorageOpenError
+from hearth.store.backups.carry_over import carry_deletions, immutable_uri
+from hearth.store.backups.offline import (
+    copy_verified,
+    create_offline_backup,
+    get_bucket_url,
+    link_blobs,
+)
+from hearth.store.filesystem import FileCopier, digest_file, fsync_dir
+from hearth.store.messages.backend import read_keyspace_id
+from hearth.store.transfer.file_state import is_transferring
+from hearth.store.transfer.state import write_atomic
+from hearth.store.upgrades.changes import ChangeCount, find_changes
+from hearth.store.upgrades.cluster import ClusterRollback
+from hearth.store.upgrades.keyspace import StoredKeyspace
+from hearth.store.upgrades.metadata import StoredMetadata, known_schema
+from hearth.store.upgrades.snapshot import (
+    REPORT_FILE,
+    ROLLBACK_DIR,
+    ROLLED_BACK_PREFIX,
+    SCRATCH_DIR,
+    SNAPSHOT_DIR,
+    UPGRADES_DIR,
+    UpgradeRecord,
+    clean_up,
+    delete_derived_data,
+    discard,
+    read_last_upgrade,
+    staging_paths,
+    write_data_version,
+)
 
 logger = logging.getLogger(__name__)
 
-_BACKUP = "Restore a backup from before the upgrade instead."
-_CLUSTER = "The data belong to a cluster. Name the settings of this node with --config."
+_RESTORE_HINT = "Restore a backup from before the upgrade instead."
+_CLUSTER_HINT = "The data belong to a cluster. Name the settings of this node with --config."
 
 
-class Rollback(Struct, frozen=True):
+class RollbackPlan(Struct, frozen=True):
     """A rollback of `upgrade`. `kept` names the folder with the data that it has replaced.
 
     `changes` is what was written between both, or None if damage prevented the comparison.
@@ -61,140 +73,154 @@ class Rollback(Struct, frozen=True):
     other nodes must learn it. `objections_lost` is true if damage kept newer deletions out.
     """
 
-    upgrade: Upgrade
+    upgrade: UpgradeRecord
     kept: str
-    changes: list[Changed] | None
+    changes: list[ChangeCount] | None
     keyspace: str = ""
     of_cluster: bool = False
     objections_lost: bool = False
 
 
-class Stores(Struct, frozen=True):
+class RollbackStores(Struct, frozen=True):
     """The stores of a server. `nodes` are those of its cluster."""
 
     metadata: StoredMetadata
-    keyspace: Keyspace | None
-    nodes: Nodes | None
+    keyspace: StoredKeyspace | None
+    nodes: ClusterRollback | None
 
 
-def interrupted(stores: Stores) -> Rollback | None:
+def find_interrupted(stores: RollbackStores) -> RollbackPlan | None:
     """Return the rollback that was decided and is not finished. Drop one that was not decided."""
     data = stores.metadata.data
-    if not (data / ROLLBACK / REPORT).exists():
+    if not (data / ROLLBACK_DIR / REPORT_FILE).exists():
         return None
-    rollback = msgspec.json.decode((data / ROLLBACK / REPORT).read_bytes(), type=Rollback)
+    rollback = msgspec.json.decode(
+        (data / ROLLBACK_DIR / REPORT_FILE).read_bytes(), type=RollbackPlan
+    )
     if stores.keyspace is not None and stores.keyspace.id() == rollback.upgrade.keyspace:
-        _drop(data)  # Other nodes can have written since.
+        _abandon(data)  # Other nodes can have written since.
         return None
     if rollback.of_cluster and stores.nodes is None:
-        raise Unusable(_CLUSTER)
+        raise StorageOpenError(_CLUSTER_HINT)
     return rollback
 
 
-def _drop(data: Path) -> None:
-    discard(data, ROLLBACK)
-    tidy(data)
+def _abandon(data: Path) -> None:
+    discard(data, ROLLBACK_DIR)
+    clean_up(data)
 
 
-def way_back(stores: Stores) -> Upgrade:
-    """Return the upgrade that can be undone. Raises `Unusable` with the reason if there is none."""
+def find_revertible_upgrade(stores: RollbackStores) -> UpgradeRecord:
+    """Return the upgrade that can be undone.
+
+    Raises `StorageOpenError` with the reason if there is none.
+    """
     metadata = stores.metadata
     data, schema = metadata.data, metadata.schema()
-    upgrade = last_upgrade(data)
+    upgrade = read_last_upgrade(data)
     if stores.nodes is not None:
         stores.nodes.require_snapshot()
     elif stores.keyspace is not None and stores.keyspace.has_nodes():
-        raise Unusable(_CLUSTER)
+        raise StorageOpenError(_CLUSTER_HINT)
     if upgrade is None:
-        raise Unusable(
+        raise StorageOpenError(
             f"There is no snapshot in {data}, so there is nothing to roll back. If the last upgrade"
             " is too long ago or made no snapshot, restore a backup from before it."
         )
     if schema == upgrade.before:
-        raise Unusable("The data still have their earlier form. Start the earlier version.")
+        raise StorageOpenError("The data still have their earlier form. Start the earlier version.")
     if schema != upgrade.after:
-        raise Unusable(f"The data were upgraded again without a snapshot. {_BACKUP}")
-    places = metadata.id(), bucket_of(data), known_id(data)
-    if places != (upgrade.database, upgrade.bucket, upgrade.keyspace) or is_moving(data):
-        raise Unusable(
+        raise StorageOpenError(f"The data were upgraded again without a snapshot. {_RESTORE_HINT}")
+    backends = metadata.id(), get_bucket_url(data), read_keyspace_id(data)
+    if backends != (upgrade.database, upgrade.bucket, upgrade.keyspace) or is_transferring(data):
+        raise StorageOpenError(
             "The data were moved to other places since the upgrade. Restore the snapshot instead:"
-            f" hearth admin restore {data / SNAPSHOT} --data NEW"
+            f" hearth admin restore {data / SNAPSHOT_DIR} --data NEW"
         )
     if metadata.address is not None and not schema <= known_schema():
-        raise Unusable("A newer version has changed the database. Roll back with that version.")
+        raise StorageOpenError(
+            "A newer version has changed the database. Roll back with that version."
+        )
     return upgrade
 
 
-def prepare(stores: Stores, upgrade: Upgrade, reserve_bytes: int) -> Rollback:
+def prepare(stores: RollbackStores, upgrade: UpgradeRecord, reserve_bytes: int) -> RollbackPlan:
     """Keep the present data, and decide the rollback.
 
-    A failure leaves the data as they were. Raises `StorageFull`, `Unusable`, OSError.
+    A failure leaves the data as they were. Raises `StorageFullError`, `StorageOpenError`, OSError.
     """
     metadata, keyspace, nodes = stores.metadata, stores.keyspace, stores.nodes
     epoch = None if nodes is None else nodes.require_stopped()
     if keyspace is not None:
         keyspace.catch_up(metadata, epoch)
-    rollback = _keep(stores, upgrade, reserve_bytes)
+    rollback = _back_up_and_plan(stores, upgrade, reserve_bytes)
     if nodes is not None:
         try:
             nodes.require_stopped(since=epoch)
-        except Unusable:
-            _drop(metadata.data)
+        except StorageOpenError:
+            _abandon(metadata.data)
             raise
     if keyspace is not None:
-        keyspace.leave()
+        keyspace.release()
     return rollback
 
 
-def _keep(stores: Stores, upgrade: Upgrade, reserve_bytes: int) -> Rollback:
+def _back_up_and_plan(
+    stores: RollbackStores, upgrade: UpgradeRecord, reserve_bytes: int
+) -> RollbackPlan:
     """Verify the snapshot, back up the present data, and compare both."""
     metadata, wall = stores.metadata, time.time()
     data = metadata.data
-    snapshot, part = data / SNAPSHOT, data / UNFINISHED / "new"
-    tidy(data)
+    snapshot, work_dir = data / SNAPSHOT_DIR, data / SCRATCH_DIR / "new"
+    clean_up(data)
     try:
-        copier = Copier(data, reserve_bytes=reserve_bytes)
+        copier = FileCopier(data, reserve_bytes=reserve_bytes)
         _stage(metadata, copier)
-        back_up(metadata, part / "kept", wall, reserve_bytes)
-        newer = at_rest(part / "kept" / METADATA)
-        older = staged(data)[METADATA]
+        create_offline_backup(metadata, work_dir / "kept", wall, reserve_bytes)
+        newer = immutable_uri(work_dir / "kept" / METADATA_FILE)
+        older = staging_paths(data)[METADATA_FILE]
         if metadata.address is not None:
-            older = part / METADATA
-            copy_verified(copier, snapshot / METADATA, older)
-        is_lost = carry_deletions(newer, older, (data / KEY).read_bytes()) is None
+            older = work_dir / METADATA_FILE
+            copy_verified(copier, snapshot / METADATA_FILE, older)
+        is_lost = carry_deletions(newer, older, (data / KEY_FILE).read_bytes()) is None
         try:
-            scratch = data / UNFINISHED / METADATA
-            changes = find_changes(snapshot, part / "kept", upgrade.after, copier, scratch)
+            scratch = data / SCRATCH_DIR / METADATA_FILE
+            changes = find_changes(snapshot, work_dir / "kept", upgrade.after, copier, scratch)
         except (sqlite3.DatabaseError, lmdb.Error) as error:
             logger.warning("changes since the upgrade not found reason=%s", error)
             changes = None
         # Files that nothing refers to do no harm, so this step needs no way back.
-        link_blobs(copier, snapshot / BLOBS, data / BLOBS)
+        link_blobs(copier, snapshot / BLOBS_DIR, data / BLOBS_DIR)
         keyspace = upgrade.keyspace and secrets.token_hex(16)
-        kept = _free_name(data, wall)
-        rollback = Rollback(upgrade, kept, changes, keyspace, stores.nodes is not None, is_lost)
-        for folder in (part, part / "kept"):
-            write(folder / REPORT, msgspec.json.encode(rollback, order="sorted"))
+        kept = _unused_name(data, wall)
+        rollback = RollbackPlan(upgrade, kept, changes, keyspace, stores.nodes is not None, is_lost)
+        for folder in (work_dir, work_dir / "kept"):
+            write_atomic(folder / REPORT_FILE, msgspec.json.encode(rollback, order="sorted"))
         os.sync()
-        part.rename(data / ROLLBACK)
+        work_dir.rename(data / ROLLBACK_DIR)
     except BaseException as error:
-        if not (data / ROLLBACK).exists():
-            tidy(data)
-        if isinstance(error, StorageFull):
-            raise StorageFull(f"Nothing was rolled back. {error}") from error
+        if not (data / ROLLBACK_DIR).exists():
+            clean_up(data)
+        if isinstance(error, StorageFullError):
+            raise StorageFullError(f"Nothing was rolled back. {error}") from error
         raise
-    flush(data / FOLDER)
+    fsync_dir(data / UPGRADES_DIR)
     return rollback
 
 
-def _stage(metadata: StoredMetadata, copier: Copier) -> None:
-    """Copy the stores of the snapshot beside the present ones. Raises `Unusable` for damage."""
-    snapshot = metadata.data / SNAPSHOT
+def _stage(metadata: StoredMetadata, copier: FileCopier) -> None:
+    """Copy the stores of the snapshot beside the present ones.
+
+    Raises `StorageOpenError` for damage.
+    """
+    snapshot = metadata.data / SNAPSHOT_DIR
     try:
-        files = msgspec.json.decode((snapshot / MANIFEST).read_bytes(), type=Manifest).files
-        for name, target in staged(metadata.data).items():
-            if name == METADATA and metadata.address is not None:
-                found = part_of(snapshot / name)
+        files = msgspec.json.decode(
+            (snapshot / MANIFEST_FILE).read_bytes(), type=BackupManifest
+        ).files
+        for name, target in staging_paths(metadata.data).items():
+            if name == METADATA_FILE and metadata.address is not None:
+                found = digest_file(snapshot / name)
             else:
                 found = copy_verified(copier, snapshot / name, target)
                 # Root's copy must belong to the server, also on another disk or after a kill.
@@ -202,20 +228,24 @@ def _stage(metadata: StoredMetadata, copier: Copier) -> None:
                 with suppress(PermissionError):
                     os.chown(target, present.st_uid, present.st_gid, follow_symlinks=False)
             if found != files.get(name):
-                raise Unusable(f"{snapshot / name} is damaged, and nothing was changed. {_BACKUP}")
+                raise StorageOpenError(
+                    f"{snapshot / name} is damaged, and nothing was changed. {_RESTORE_HINT}"
+                )
     except (FileNotFoundError, msgspec.DecodeError) as error:
-        raise Unusable(f"{snapshot} is damaged, and nothing was changed. {_BACKUP}") from error
+        raise StorageOpenError(
+            f"{snapshot} is damaged, and nothing was changed. {_RESTORE_HINT}"
+        ) from error
 
 
-def _free_name(data: Path, wall: float) -> str:
+def _unused_name(data: Path, wall: float) -> str:
     while True:
-        name = f"{FOLDER}/{KEPT}{time.strftime('%Y-%m-%d-%H%M%S', time.gmtime(wall))}"
+        name = f"{UPGRADES_DIR}/{ROLLED_BACK_PREFIX}{time.strftime('%Y-%m-%d-%H%M%S', time.gmtime(wall))}"
         if not (data / name).exists():
             return name
         wall += 1
 
 
-def switch(stores: Stores, rollback: Rollback) -> None:
+def switch(stores: RollbackStores, rollback: RollbackPlan) -> None:
     """Replace the stores.
 
     The metadata come last. Until then, earlier versions refuse the data as too new, even those
@@ -223,42 +253,42 @@ def switch(stores: Stores, rollback: Rollback) -> None:
     """
     metadata, upgrade = stores.metadata, rollback.upgrade
     data = metadata.data
-    if (data / ROLLBACK / "kept").exists():
-        (data / ROLLBACK / "kept").rename(data / rollback.kept)
-        flush(data / FOLDER)
+    if (data / ROLLBACK_DIR / "kept").exists():
+        (data / ROLLBACK_DIR / "kept").rename(data / rollback.kept)
+        fsync_dir(data / UPGRADES_DIR)
     if metadata.schema() == upgrade.before:
         return
-    forget_derived(data)
-    note_version(data, upgrade.version)
-    flush(data)
-    _replace(data, MESSAGES)
+    delete_derived_data(data)
+    write_data_version(data, upgrade.version)
+    fsync_dir(data)
+    _replace(data, MESSAGES_FILE)
     if stores.keyspace is not None:
         stores.keyspace.refill(rollback.keyspace)
     if metadata.address is None:
-        metadata.settle()
-        _replace(data, METADATA)
+        metadata.checkpoint_wal()
+        _replace(data, METADATA_FILE)
     else:
-        later = data / rollback.kept / METADATA
-        also = _nothing if stores.nodes is None else stores.nodes.tell
-        older = data / ROLLBACK / METADATA
+        later = data / rollback.kept / METADATA_FILE
+        before_commit = _noop if stores.nodes is None else stores.nodes.publish_identity
+        older = data / ROLLBACK_DIR / METADATA_FILE
         if not older.exists():  # An earlier version has prepared this rollback.
-            older = data / SNAPSHOT / METADATA
-        metadata.put_back(older, upgrade.before, later, also)
+            older = data / SNAPSHOT_DIR / METADATA_FILE
+        metadata.roll_back(older, upgrade.before, later, before_commit)
 
 
-def _nothing(connection: object) -> None:
+def _noop(connection: object) -> None:
     pass
 
 
 def _replace(data: Path, name: str) -> None:
-    ready = staged(data)[name]
+    ready = staging_paths(data)[name]
     if ready.exists():
         ready.replace((data / name).resolve())
-        flush(ready.parent)
+        fsync_dir(ready.parent)
 
 
 def finish(data: Path) -> None:
     """Let servers start again. The snapshot is deleted, because it has become the data."""
-    discard(data, SNAPSHOT)
-    discard(data, ROLLBACK)
-    tidy(data)
+    discard(data, SNAPSHOT_DIR)
+    discard(data, ROLLBACK_DIR)
+    clean_up(data)

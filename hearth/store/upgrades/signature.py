@@ -13,12 +13,12 @@ _KEY_BYTES, _SIGNATURE_BYTES = 42, 74
 """Each begins with two bytes for the algorithm and eight for the ID of the key."""
 
 
-class BadSignature(Exception):
+class SignatureError(Exception):
     """A file is not what the owner of the key has signed. The text ends a sentence."""
 
 
-def verify(file: Path, signature: bytes, key: str) -> None:
-    """Raise `BadSignature` unless `key` has signed `file`.
+def verify_signature(file: Path, signature: bytes, key: str) -> None:
+    """Raise `SignatureError` unless `key` has signed `file`.
 
     `signature` is the content of a `.minisig` file. `key` is a `.pub` file, or its last line.
     """
@@ -27,29 +27,34 @@ def verify(file: Path, signature: bytes, key: str) -> None:
     except (ValueError, IndexError):
         public = b""
     if len(public) != _KEY_BYTES or public[:2] != _PLAIN:
-        raise BadSignature("the public key is not one of minisign")
+        raise SignatureError("the public key is not one of minisign")
     try:
         _, first, comment, second = signature.strip().splitlines()
-        of_file, of_comment = b64decode(first, validate=True), b64decode(second, validate=True)
+        file_signature, comment_signature = (
+            b64decode(first, validate=True),
+            b64decode(second, validate=True),
+        )
     except ValueError:
-        of_file = of_comment = comment = b""
-    algorithm = of_file[:2]
-    is_whole = len(of_file) == _SIGNATURE_BYTES and comment.startswith(_TRUSTED)
-    if not is_whole or algorithm not in (_PLAIN, _HASHED):
-        raise BadSignature("its signature is not one of minisign")
-    if of_file[2:10] != public[2:10]:
-        raise BadSignature(f"it was signed with the key {_id(of_file)}, not with {_id(public)}")
+        file_signature = comment_signature = comment = b""
+    algorithm = file_signature[:2]
+    is_complete = len(file_signature) == _SIGNATURE_BYTES and comment.startswith(_TRUSTED)
+    if not is_complete or algorithm not in (_PLAIN, _HASHED):
+        raise SignatureError("its signature is not one of minisign")
+    if file_signature[2:10] != public[2:10]:
+        raise SignatureError(
+            f"it was signed with the key {_key_id(file_signature)}, not with {_key_id(public)}"
+        )
     with file.open("rb") as opened:
         hashed = algorithm == _HASHED
         signed = hashlib.file_digest(opened, "blake2b").digest() if hashed else opened.read()
     verifier = Ed25519PublicKey.from_public_bytes(public[10:])
     try:
-        verifier.verify(of_file[10:], signed)
-        verifier.verify(of_comment, of_file[10:] + comment.removeprefix(_TRUSTED))
+        verifier.verify(file_signature[10:], signed)
+        verifier.verify(comment_signature, file_signature[10:] + comment.removeprefix(_TRUSTED))
     except InvalidSignature:
-        raise BadSignature("it does not match its signature") from None
+        raise SignatureError("it does not match its signature") from None
 
 
-def _id(decoded: bytes) -> str:
+def _key_id(decoded: bytes) -> str:
     """Return the ID of a key as minisign prints it."""
     return f"{int.from_bytes(decoded[2:10], 'little'):016X}"

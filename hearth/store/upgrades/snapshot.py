@@ -17,32 +17,36 @@ import msgspec
 from msgspec import Struct
 
 from hearth import __version__
-from hearth.core.ports.backups import MESSAGES
-from hearth.core.ports.failures import StorageFull, Unreachable, Unusable
-from hearth.store.copying import flush, flush_disk
-from hearth.store.free_space import NO_ROOM, disk_full, free_bytes
-from hearth.store.message_place import known_id
-from hearth.store.moving_state import write
+from hearth.core.backups.manifest import MESSAGES_FILE
+from hearth.core.ports.errors import StorageFullError, StorageOpenError, StorageUnreachableError
+from hearth.store.backups.offline import create_offline_backup, estimate_backup_bytes
+from hearth.store.data_directory import has_messages, require_messages
+from hearth.store.filesystem import fsync_dir, sync_filesystem
+from hearth.store.free_space import NO_SPACE_ERRNOS, disk_full_error, free_bytes
+from hearth.store.messages.backend import read_keyspace_id
+from hearth.store.transfer.state import write_atomic
 from hearth.store.upgrades.metadata import Schema, StoredMetadata, known_schema
-from hearth.store.upgrades.still_backup import back_up, needed_bytes
-from hearth.store.whole import has_messages, require_messages
 
 logger = logging.getLogger(__name__)
 
-REPORT = "rollback.json"
+REPORT_FILE = "rollback.json"
 """The result of a rollback. A copy stays with the data that it has set aside."""
 
-VERSION = "version"
-FOLDER = "upgrades"
-SNAPSHOT, ROLLBACK, UNFINISHED = (f"{FOLDER}/{n}" for n in ("snapshot", "rollback", "unfinished"))
-KEPT = "rolled-back-"
-UPGRADE = "upgrade.json"
+VERSION_FILE = "version"
+UPGRADES_DIR = "upgrades"
+SNAPSHOT_DIR, ROLLBACK_DIR, SCRATCH_DIR = (
+    f"{UPGRADES_DIR}/{n}" for n in ("snapshot", "rollback", "unfinished")
+)
+ROLLED_BACK_PREFIX = "rolled-back-"
+UPGRADE_FILE = "upgrade.json"
 
-_NEEDED = "The upgrade needs a snapshot, and has changed nothing."
-_WITHOUT = "If you have a backup of your own, set snapshot = false in section [updates] instead."
+_SNAPSHOT_REQUIRED = "The upgrade needs a snapshot, and has changed nothing."
+_OPT_OUT_HINT = (
+    "If you have a backup of your own, set snapshot = false in section [updates] instead."
+)
 
 
-class Upgrade(Struct, frozen=True):
+class UpgradeRecord(Struct, frozen=True):
     """The upgrade that a snapshot was made for, at the Unix time `wall`.
 
     `version` wrote the data; early versions left no note, so it can be empty. `before` and `after`
@@ -59,18 +63,22 @@ class Upgrade(Struct, frozen=True):
     keyspace: str = ""
 
 
-def last_upgrade(data: Path) -> Upgrade | None:
+def read_last_upgrade(data: Path) -> UpgradeRecord | None:
     """Return what the snapshot of a data directory was made for, or None if there is none."""
     try:
-        return msgspec.json.decode((data / SNAPSHOT / UPGRADE).read_bytes(), type=Upgrade)
+        return msgspec.json.decode(
+            (data / SNAPSHOT_DIR / UPGRADE_FILE).read_bytes(), type=UpgradeRecord
+        )
     except (FileNotFoundError, msgspec.DecodeError):
         return None
 
 
 def require_no_rollback(data: Path) -> None:
-    """Raise `Unusable` if a rollback has replaced only a part of the stores."""
-    if (data / ROLLBACK).exists():
-        raise Unusable(f"A rollback of {data} was interrupted. Complete it with: hearth rollback")
+    """Raise `StorageOpenError` if a rollback has replaced only a part of the stores."""
+    if (data / ROLLBACK_DIR).exists():
+        raise StorageOpenError(
+            f"A rollback of {data} was interrupted. Complete it with: hearth rollback"
+        )
 
 
 def will_migrate(metadata: StoredMetadata) -> bool:
@@ -78,48 +86,49 @@ def will_migrate(metadata: StoredMetadata) -> bool:
     return frozenset[str]() < metadata.schema() < known_schema()
 
 
-def require_room(metadata: StoredMetadata, reserve_bytes: int) -> None:
-    """Raise `StorageFull` if the disk has no room for a snapshot."""
-    needed = needed_bytes(metadata) + reserve_bytes
+def require_space(metadata: StoredMetadata, reserve_bytes: int) -> None:
+    """Raise `StorageFullError` if the disk has no room for a snapshot."""
+    needed = estimate_backup_bytes(metadata) + reserve_bytes
     if free_bytes(metadata.data) < needed:
-        raise _no_room(disk_full(metadata.data, needed))
+        raise _no_space_error(disk_full_error(metadata.data, needed))
 
 
 def take_snapshot(metadata: StoredMetadata, wall: float, reserve_bytes: int) -> None:
     """Replace the snapshot by one of the present data, whose lock the caller holds.
 
-    A failure leaves everything as it was. Raises `StorageFull`, `Unusable`, `Unreachable`.
+    A failure leaves everything as it was. Raises `StorageFullError`, `StorageOpenError`,
+    `StorageUnreachableError`.
     """
-    data, began = metadata.data, time.monotonic()
+    data, started_at = metadata.data, time.monotonic()
     if not has_messages(data):
         if metadata.has_users():
             require_messages(data)
         return  # The first start was interrupted, so there is nothing to lose.
-    new = data / UNFINISHED / "new"
-    logger.info("making a snapshot before the upgrade path=%s", data / SNAPSHOT)
+    new = data / SCRATCH_DIR / "new"
+    logger.info("making a snapshot before the upgrade path=%s", data / SNAPSHOT_DIR)
     try:
-        manifest = back_up(metadata, new, wall, reserve_bytes)
+        manifest = create_offline_backup(metadata, new, wall, reserve_bytes)
         schema = frozenset(manifest.schema)
-        places = metadata.id(), manifest.bucket, known_id(data)
-        upgrade = Upgrade(version_of(data), wall, schema, known_schema(), *places)
-        write(new / UPGRADE, msgspec.json.encode(upgrade, order="sorted"))
-        flush_disk(new)
-        if (data / SNAPSHOT).exists():
-            (data / SNAPSHOT).rename(data / UNFINISHED / "old")
-        new.rename(data / SNAPSHOT)
-        flush(data / FOLDER)
-    except StorageFull as error:
-        raise _no_room(error) from error
-    except Unreachable:
+        backends = metadata.id(), manifest.bucket, read_keyspace_id(data)
+        upgrade = UpgradeRecord(read_data_version(data), wall, schema, known_schema(), *backends)
+        write_atomic(new / UPGRADE_FILE, msgspec.json.encode(upgrade, order="sorted"))
+        sync_filesystem(new)
+        if (data / SNAPSHOT_DIR).exists():
+            (data / SNAPSHOT_DIR).rename(data / SCRATCH_DIR / "old")
+        new.rename(data / SNAPSHOT_DIR)
+        fsync_dir(data / UPGRADES_DIR)
+    except StorageFullError as error:
+        raise _no_space_error(error) from error
+    except StorageUnreachableError:
         raise
     except Exception as error:
-        if isinstance(error, OSError) and error.errno in NO_ROOM:
-            raise _no_room(disk_full(data)) from error
+        if isinstance(error, OSError) and error.errno in NO_SPACE_ERRNOS:
+            raise _no_space_error(disk_full_error(data)) from error
         reason = f"It failed in {data}: {str(error).rstrip('.')}."
-        raise Unusable(f"{_NEEDED} {reason} {_WITHOUT}") from error
+        raise StorageOpenError(f"{_SNAPSHOT_REQUIRED} {reason} {_OPT_OUT_HINT}") from error
     finally:
-        tidy(data)
-    counts, seconds = manifest.counts, time.monotonic() - began
+        clean_up(data)
+    counts, seconds = manifest.counts, time.monotonic() - started_at
     logger.info(
         "snapshot verified messages=%d files=%d seconds=%.2f",
         counts.messages,
@@ -128,51 +137,53 @@ def take_snapshot(metadata: StoredMetadata, wall: float, reserve_bytes: int) -> 
     )
 
 
-def _no_room(error: StorageFull) -> StorageFull:
-    return StorageFull(f"{_NEEDED} {error} {_WITHOUT}")
+def _no_space_error(error: StorageFullError) -> StorageFullError:
+    return StorageFullError(f"{_SNAPSHOT_REQUIRED} {error} {_OPT_OUT_HINT}")
 
 
 def discard(data: Path, name: str) -> None:
-    """Take a folder away at once, so that nobody finds half of it. `tidy` deletes it."""
+    """Take a folder away at once, so that nobody finds half of it. `clean_up` deletes it."""
     if (data / name).exists():
-        (data / UNFINISHED).mkdir(mode=0o700, exist_ok=True)
-        (data / name).rename(data / UNFINISHED / Path(name).name)
-        flush(data / FOLDER)
+        (data / SCRATCH_DIR).mkdir(mode=0o700, exist_ok=True)
+        (data / name).rename(data / SCRATCH_DIR / Path(name).name)
+        fsync_dir(data / UPGRADES_DIR)
 
 
-def tidy(data: Path) -> None:
+def clean_up(data: Path) -> None:
     """Delete what was discarded, and what an interrupted snapshot or rollback has left."""
-    if (data / FOLDER).exists():
-        for name in staged(data).values():
+    if (data / UPGRADES_DIR).exists():
+        for name in staging_paths(data).values():
             # A journal would spoil the next copy.
             for suffix in ("-journal", "-wal", "-shm", ""):
                 Path(f"{name}{suffix}").unlink(missing_ok=True)
-        shutil.rmtree(data / UNFINISHED, ignore_errors=True)
+        shutil.rmtree(data / SCRATCH_DIR, ignore_errors=True)
         with suppress(OSError):
-            (data / FOLDER).rmdir()  # If it is empty.
+            (data / UPGRADES_DIR).rmdir()  # If it is empty.
 
 
-def staged(data: Path) -> dict[str, Path]:
+def staging_paths(data: Path) -> dict[str, Path]:
     """Return where a rollback prepares each store: beside it, which may be on another disk."""
-    return {name: Path(f"{(data / name).resolve()}.rollback") for name in (MESSAGES, "metadata.db")}
+    return {
+        name: Path(f"{(data / name).resolve()}.rollback") for name in (MESSAGES_FILE, "metadata.db")
+    }
 
 
-def forget_derived(data: Path) -> None:
+def delete_derived_data(data: Path) -> None:
     """Delete saved sessions and the search index, which know of things that a rollback undoes."""
     for path in (*data.glob("sessions*"), *data.glob("search.db*")):
         path.unlink()
 
 
-def version_of(data: Path) -> str:
+def read_data_version(data: Path) -> str:
     """Return the version that opened the data last, or an empty text if it left no note."""
     try:
-        return (data / VERSION).read_text("ascii", "replace").strip()
+        return (data / VERSION_FILE).read_text("ascii", "replace").strip()
     except OSError:
         return ""
 
 
-def note_version(data: Path, version: str = __version__) -> None:
+def write_data_version(data: Path, version: str = __version__) -> None:
     """Note which version the data belong to. A full disk must not stop a start for this."""
     with suppress(OSError):
-        if version_of(data) != version:
-            write(data / VERSION, f"{version}\n".encode())
+        if read_data_version(data) != version:
+            write_atomic(data / VERSION_FILE, f"{version}\n".encode())

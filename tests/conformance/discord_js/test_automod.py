@@ -1,11 +1,11 @@
 """discord.js manages automod rules."""
 
-from tests.conformance.discord_js.conftest import Den
+from tests.conformance.discord_js.conftest import JsGuildEnv
 
 
-async def test_a_rule(den: Den) -> None:
-    told = await den.run(
-        await den.node(),
+async def test_a_rule(guild_env: JsGuildEnv) -> None:
+    told = await guild_env.run(
+        await guild_env.node(),
         """
         const rules = guild.autoModerationRules;
         const made = await rules.create({

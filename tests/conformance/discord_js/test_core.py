@@ -6,19 +6,18 @@ import subprocess
 import pytest
 
 from hearth.actions.all import MODULES
-from hearth.actions.unsupported import UNSUPPORTED
-from hearth.core.errors import Refused
-from hearth.core.operations import OPERATIONS
-from hearth.net.rest.routes import Routes
-from tests.conformance.discord_js.conftest import JS, Den, node_binary
+from hearth.core.errors import ApiError
+from hearth.core.operations import OPERATIONS, UNSUPPORTED
+from hearth.net.rest.router import Router
+from tests.conformance.call_recorder import FILE
+from tests.conformance.discord_js.conftest import JS, JsGuildEnv, node_binary
 from tests.conformance.facts import FACTS
-from tests.conformance.witness import FILE
-from tests.pictures import data_uri, still
+from tests.support.samples.images import data_uri, still
 
 assert MODULES
 
 IMAGE = data_uri(still())
-ROUTES = Routes([*OPERATIONS.values(), *UNSUPPORTED.values()])
+ROUTES = Router([*OPERATIONS.values(), *UNSUPPORTED.values()])
 
 UNSEEN = {
     "delete_my_message_reaction",
@@ -29,7 +28,7 @@ UNSEEN = {
 """Operations that js/routes.mjs cannot find in the code of discord.js."""
 
 WAITING = {
-    "add_guild_member": "needs a Bearer token: tests/doors/test_oauth.py has it",
+    "add_guild_member": "needs a Bearer token: tests/integration/oauth/test_oauth.py has it",
 }
 """Methods of discord.js that cannot succeed yet, and the reasons."""
 
@@ -43,7 +42,7 @@ def test_every_core_operation_with_a_method_is_driven() -> None:
         method, path = line.split()
         try:
             methods.add(ROUTES.find(method, path)[0].name)
-        except Refused:
+        except ApiError:
             continue
     core = {name for name, facts in FACTS["operations"].items() if facts["class"] == "CORE"}
     driven = {*json.loads(FILE.read_text())["discord.js"]}
@@ -51,9 +50,9 @@ def test_every_core_operation_with_a_method_is_driven() -> None:
     assert methods & core - driven == {*WAITING} & methods & core
 
 
-async def test_channels(den: Den) -> None:
-    node = await den.node()
-    told = await den.run(
+async def test_channels(guild_env: JsGuildEnv) -> None:
+    node = await guild_env.node()
+    told = await guild_env.run(
         node,
         """
         const made = await guild.channels.create({name: "plans", type: 0, topic: "What next"});
@@ -78,9 +77,9 @@ async def test_channels(den: Den) -> None:
     }
 
 
-async def test_webhooks(den: Den) -> None:
-    node = await den.node()
-    told = await den.run(
+async def test_webhooks(guild_env: JsGuildEnv) -> None:
+    node = await guild_env.node()
+    told = await guild_env.run(
         node,
         """
         const hook = await channel.createWebhook({name: "Builds"});
@@ -99,9 +98,9 @@ async def test_webhooks(den: Den) -> None:
     assert told == ["Deploys", "CI", "Done", True, 0, 0]
 
 
-async def test_prune(den: Den) -> None:
-    told = await den.run(
-        await den.node(),
+async def test_prune(guild_env: JsGuildEnv) -> None:
+    told = await guild_env.run(
+        await guild_env.node(),
         """
         return [await guild.members.prune({dry: true, days: 30, roles: ["5", "6"]}),
           await guild.members.prune({days: 1, roles: ["5", "6"], reason: "tidy"}),
@@ -111,9 +110,9 @@ async def test_prune(den: Den) -> None:
     assert told == [0, 0, None]
 
 
-async def test_events_templates_and_the_widget(den: Den) -> None:
-    node = await den.node()
-    told = await den.run(
+async def test_events_templates_and_the_widget(guild_env: JsGuildEnv) -> None:
+    node = await guild_env.node()
+    told = await guild_env.run(
         node,
         """
         const startAt = Date.parse("2070-01-01T10:00:00Z");
@@ -141,9 +140,9 @@ async def test_events_templates_and_the_widget(den: Den) -> None:
     assert told == [["Walk", [2], 0, 1], ["Den", 1], [True, True]]
 
 
-async def test_roles(den: Den) -> None:
-    node = await den.node()
-    told = await den.run(
+async def test_roles(guild_env: JsGuildEnv) -> None:
+    node = await guild_env.node()
+    told = await guild_env.run(
         node,
         """
         const first = await guild.roles.create({name: "first", permissions: ["SendMessages"]});
@@ -163,7 +162,7 @@ async def test_roles(den: Den) -> None:
           one: [one.name, one.permissions.toArray()], counted: counts.get(first.id),
           left: guild.roles.cache.has(second.id)};
         """,
-        bob=str(den.bob.id),
+        bob=str(guild_env.bob.id),
     )
     assert told == {
         "edited": ["crew", True],
@@ -176,9 +175,9 @@ async def test_roles(den: Den) -> None:
     }
 
 
-async def test_members_and_bans(den: Den) -> None:
-    node = await den.node()
-    told = await den.run(
+async def test_members_and_bans(guild_env: JsGuildEnv) -> None:
+    node = await guild_env.node()
+    told = await guild_env.run(
         node,
         """
         const {bob, name} = values;
@@ -197,23 +196,23 @@ async def test_members_and_bans(den: Den) -> None:
           ban: [ban.user.id, ban.reason], bans: bans.size,
           bulk: [bulk.bannedUsers, bulk.failedUsers], gone};
         """,
-        bob=str(den.bob.id),
-        name=den.bob.name,
+        bob=str(guild_env.bob.id),
+        name=guild_env.bob.name,
     )
     assert told == {
         "listed": 3,
-        "found": [str(den.bob.id)],
+        "found": [str(guild_env.bob.id)],
         "nick": "Robot",
-        "ban": [str(den.bob.id), "spam"],
+        "ban": [str(guild_env.bob.id), "spam"],
         "bans": 1,
-        "bulk": [[str(den.bob.id)], ["5"]],
+        "bulk": [[str(guild_env.bob.id)], ["5"]],
         "gone": 10026,
     }
 
 
-async def test_invites(den: Den) -> None:
-    node = await den.node()
-    told = await den.run(
+async def test_invites(guild_env: JsGuildEnv) -> None:
+    node = await guild_env.node()
+    told = await guild_env.run(
         node,
         """
         const made = await channel.createInvite({maxAge: 300, maxUses: 2, unique: true});
@@ -228,7 +227,7 @@ async def test_invites(den: Den) -> None:
     )
     assert told == {
         "made": [300, 2],
-        "guild": str(den.guild),
+        "guild": str(guild_env.guild),
         "members": 3,
         "ofGuild": 1,
         "ofChannel": 1,
@@ -236,12 +235,12 @@ async def test_invites(den: Den) -> None:
     }
 
 
-async def test_reactions_and_pins(den: Den) -> None:
-    node = await den.node()
-    message = await den.say(den.bob, "react to this")
-    bob = f"/channels/{den.channel}/messages/{message}/reactions/%F0%9F%91%8D/@me"
-    assert (await den.bob.put(bob)).status == 204
-    told = await den.run(
+async def test_reactions_and_pins(guild_env: JsGuildEnv) -> None:
+    node = await guild_env.node()
+    message = await guild_env.say(guild_env.bob, "react to this")
+    bob = f"/channels/{guild_env.channel}/messages/{message}/reactions/%F0%9F%91%8D/@me"
+    assert (await guild_env.bob.put(bob)).status == 204
+    told = await guild_env.run(
         node,
         """
         const message = await channel.messages.fetch({message: values.message, force: true});
@@ -263,16 +262,16 @@ async def test_reactions_and_pins(den: Den) -> None:
           old: [...old.keys()], none: none.items.length};
         """,
         message=message,
-        bob=str(den.bob.id),
+        bob=str(guild_env.bob.id),
     )
     assert told == {"users": 2, "left": 0, "pins": [message], "old": [message], "none": 0}
 
 
-async def test_messages_are_purged(den: Den) -> None:
-    node = await den.node()
+async def test_messages_are_purged(guild_env: JsGuildEnv) -> None:
+    node = await guild_env.node()
     for number in range(3):
-        await den.say(den.bob, str(number))
-    told = await den.run(
+        await guild_env.say(guild_env.bob, str(number))
+    told = await guild_env.run(
         node,
         """
         const gone = await channel.bulkDelete(2);
@@ -283,9 +282,9 @@ async def test_messages_are_purged(den: Den) -> None:
     assert told == [2, ["0"]]
 
 
-async def test_files(den: Den) -> None:
-    node = await den.node()
-    told = await den.run(
+async def test_files(guild_env: JsGuildEnv) -> None:
+    node = await guild_env.node()
+    told = await guild_env.run(
         node,
         """
         const data = Buffer.from(values.image.split(",")[1], "base64");
@@ -317,9 +316,9 @@ async def test_files(den: Den) -> None:
     }
 
 
-async def test_emojis(den: Den) -> None:
-    node = await den.node()
-    told = await den.run(
+async def test_emojis(guild_env: JsGuildEnv) -> None:
+    node = await guild_env.node()
+    told = await guild_env.run(
         node,
         """
         const made = await guild.emojis.create({attachment: values.image, name: "wave"});
@@ -336,9 +335,9 @@ async def test_emojis(den: Den) -> None:
     assert told == {"all": 1, "one": "wave", "author": True, "edited": "waves", "left": 0}
 
 
-async def test_direct_messages_and_users(den: Den) -> None:
-    node = await den.node()
-    told = await den.run(
+async def test_direct_messages_and_users(guild_env: JsGuildEnv) -> None:
+    node = await guild_env.node()
+    told = await guild_env.run(
         node,
         """
         const user = await client.users.fetch(values.ann, {force: true});
@@ -346,21 +345,26 @@ async def test_direct_messages_and_users(den: Den) -> None:
         return {name: user.username, dm: sent.channel.isDMBased(),
           to: sent.channel.recipientId, said: sent.content};
         """,
-        ann=str(den.ann.id),
+        ann=str(guild_env.ann.id),
     )
-    assert told == {"name": den.ann.name, "dm": True, "to": str(den.ann.id), "said": "hello"}
+    assert told == {
+        "name": guild_env.ann.name,
+        "dm": True,
+        "to": str(guild_env.ann.id),
+        "said": "hello",
+    }
 
 
-async def test_a_bot_can_change_its_name(den: Den) -> None:
-    node = await den.node()
-    name = f"{den.account.name}x"
+async def test_a_bot_can_change_its_name(guild_env: JsGuildEnv) -> None:
+    node = await guild_env.node()
+    name = f"{guild_env.account.name}x"
     code = "return [(await client.user.setUsername(values.name)).username, client.user.username];"
-    assert await den.run(node, code, name=name) == [name, name]
+    assert await guild_env.run(node, code, name=name) == [name, name]
 
 
-async def test_voice_states(den: Den) -> None:
-    node = await den.node()
-    told = await den.run(
+async def test_voice_states(guild_env: JsGuildEnv) -> None:
+    node = await guild_env.node()
+    told = await guild_env.run(
         node,
         """
         const stage = await guild.channels.create({ name: "stage", type: 13 });
@@ -401,25 +405,27 @@ async def test_voice_states(den: Den) -> None:
     }
 
 
-async def test_a_bot_can_invite_a_speaker_on_a_stage(den: Den) -> None:
-    node = await den.node()
-    gateway = await den.bob.connect()
-    stage = await den.run(node, "return (await guild.channels.create({ name: 's', type: 13 })).id;")
-    await gateway.send(4, {"guild_id": str(den.guild), "channel_id": stage})
+async def test_a_bot_can_invite_a_speaker_on_a_stage(guild_env: JsGuildEnv) -> None:
+    node = await guild_env.node()
+    gateway = await guild_env.bob.connect()
+    stage = await guild_env.run(
+        node, "return (await guild.channels.create({ name: 's', type: 13 })).id;"
+    )
+    await gateway.send(4, {"guild_id": str(guild_env.guild), "channel_id": stage})
     await gateway.event("VOICE_STATE_UPDATE")
     code = """
         const state = await guild.voiceStates.fetch(values.bob);
         await state.setSuppressed(false);
     """
-    await den.run(node, code, bob=str(den.bob.id))
+    await guild_env.run(node, code, bob=str(guild_env.bob.id))
     told = await gateway.event("VOICE_STATE_UPDATE")
     assert told["suppress"] is False
     assert told["request_to_speak_timestamp"] is not None
 
 
-async def test_guild_and_regions(den: Den) -> None:
-    node = await den.node()
-    told = await den.run(
+async def test_guild_and_regions(guild_env: JsGuildEnv) -> None:
+    node = await guild_env.node()
+    told = await guild_env.run(
         node,
         """
         const edited = await guild.edit({name: "Forest", description: "trees"});
@@ -437,14 +443,14 @@ async def test_guild_and_regions(den: Den) -> None:
 
 
 @pytest.mark.parametrize("feature", ["stickers", "scheduledEvents", "autoModerationRules"])
-async def test_lists_of_unsupported_features_are_empty(den: Den, feature: str) -> None:
-    node = await den.node()
-    assert await den.run(node, f"return (await guild.{feature}.fetch()).size;") == 0
+async def test_lists_of_unsupported_features_are_empty(guild_env: JsGuildEnv, feature: str) -> None:
+    node = await guild_env.node()
+    assert await guild_env.run(node, f"return (await guild.{feature}.fetch()).size;") == 0
 
 
-async def test_more_empty_lists(den: Den) -> None:
-    node = await den.node()
-    told = await den.run(
+async def test_more_empty_lists(guild_env: JsGuildEnv) -> None:
+    node = await guild_env.node()
+    told = await guild_env.run(
         node,
         """
         const threads = await guild.channels.fetchActiveThreads();

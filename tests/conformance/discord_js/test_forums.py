@@ -1,11 +1,11 @@
 """discord.js sets up a forum, and creates and changes a post."""
 
-from tests.conformance.discord_js.conftest import Den
+from tests.conformance.discord_js.conftest import JsGuildEnv
 
 
-async def test_a_forum_with_tags_and_a_post(den: Den) -> None:
-    told = await den.run(
-        await den.node(),
+async def test_a_forum_with_tags_and_a_post(guild_env: JsGuildEnv) -> None:
+    told = await guild_env.run(
+        await guild_env.node(),
         """
         const forum = await guild.channels.create({
           name: "help", type: 15, defaultReactionEmoji: {id: null, name: "👍"},

@@ -1,12 +1,12 @@
 """discord.js uses polls, forwards, announcement channels and the soundboard."""
 
-from tests.conformance.discord_js.conftest import Den
-from tests.sounds import mp3
+from tests.conformance.discord_js.conftest import JsGuildEnv
+from tests.support.samples.audio_video import mp3
 
 
-async def test_polls_forwards_and_announcements(den: Den) -> None:
-    node = await den.node()
-    told = await den.run(
+async def test_polls_forwards_and_announcements(guild_env: JsGuildEnv) -> None:
+    node = await guild_env.node()
+    told = await guild_env.run(
         node,
         """
         const asked = await channel.send({poll: {question: {text: "Tea?"}, duration: 1,
@@ -26,9 +26,9 @@ async def test_polls_forwards_and_announcements(den: Den) -> None:
     assert told == [0, True, ["Crossposted"], "news", "Hello"]
 
 
-async def test_soundboard(den: Den) -> None:
-    node = await den.node()
-    told = await den.run(
+async def test_soundboard(guild_env: JsGuildEnv) -> None:
+    node = await guild_env.node()
+    told = await guild_env.run(
         node,
         """
         const file = Buffer.from(values.file, "hex");

@@ -1,11 +1,11 @@
 """discord.js starts, changes, lists and deletes threads."""
 
-from tests.conformance.discord_js.conftest import Den
+from tests.conformance.discord_js.conftest import JsGuildEnv
 
 
-async def test_threads_from_their_start_to_their_deletion(den: Den) -> None:
-    told = await den.run(
-        await den.node(),
+async def test_threads_from_their_start_to_their_deletion(guild_env: JsGuildEnv) -> None:
+    told = await guild_env.run(
+        await guild_env.node(),
         """
         const created = new Promise((resolve) => client.once("threadCreate", resolve));
         const open = await (await channel.send("Tea?")).startThread({name: "Tea"});
@@ -28,11 +28,11 @@ async def test_threads_from_their_start_to_their_deletion(den: Den) -> None:
         await open.delete();
         return {heard, bob: bob.guildMember.id, members, active, archived, starter};
         """,
-        bob=str(den.bob.id),
+        bob=str(guild_env.bob.id),
     )
     assert told == {
         "heard": "Tea",
-        "bob": str(den.bob.id),
+        "bob": str(guild_env.bob.id),
         "members": 2,
         "active": 2,
         "archived": ["Tea", "Aside", "Aside"],

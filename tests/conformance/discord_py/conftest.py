@@ -11,31 +11,31 @@ import discord
 import pytest
 import yarl
 
-from tests.conformance.witness import Witness
-from tests.harness import Client, Server
+from tests.conformance.call_recorder import CallRecorder
+from tests.support.harness import Client, Server
 
 T = TypeVar("T")
-PATIENCE_S = 20.0
-RESTART_S = 30.0
+TIMEOUT_S = 20.0
+RESTART_TIMEOUT_S = 30.0
 """discord.py waits up to 2, then 4, then 8 seconds after refused connections."""
 
 _names = count()
-_people: dict[Server, tuple[Client, Client]] = {}
+_users: dict[Server, tuple[Client, Client]] = {}
 ADMINISTRATOR = 1 << 3
 
 
-WITNESS = Witness("discord.py")
+RECORDER = CallRecorder("discord.py")
 
 
-async def _note(_: Any, __: Any, end: aiohttp.TraceRequestEndParams) -> None:
+async def _record_call(_: Any, __: Any, end: aiohttp.TraceRequestEndParams) -> None:
     path = end.url.raw_path.removeprefix("/api/v10")
-    WITNESS.saw(end.method, path, end.response.status)
+    RECORDER.saw(end.method, path, end.response.status)
 
 
 @pytest.fixture(scope="session", autouse=True)
 def witness(request: pytest.FixtureRequest) -> Iterator[None]:
     """Check that discord.py called everything that clients.json lists."""
-    yield from WITNESS.watch(request, {*Path(__file__).parent.glob("test_*.py")})
+    yield from RECORDER.watch(request, {*Path(__file__).parent.glob("test_*.py")})
 
 
 class Bot(discord.Client):
@@ -43,7 +43,7 @@ class Bot(discord.Client):
 
     def __init__(self, account: Client, intents: discord.Intents, **options: Any) -> None:
         trace = aiohttp.TraceConfig()
-        trace.on_request_end.append(_note)
+        trace.on_request_end.append(_record_call)
         options = {"http_trace": trace, **options}
         # The time that READY waits for further guilds. Hearth sends all of them with READY.
         super().__init__(intents=intents, **{"guild_ready_timeout": 0.1, **options})
@@ -67,11 +67,11 @@ class Bot(discord.Client):
         self.running = asyncio.create_task(self.start(self.account.token))
         self.running.add_done_callback(lambda _: self._news.set())
 
-    async def told(
+    async def next_event(
         self,
         event: str,
         check: Callable[..., bool] = lambda *_: True,
-        within: float = PATIENCE_S,
+        within: float = TIMEOUT_S,
     ) -> Any:
         """Return the next new event with this name that passes `check`.
 
@@ -105,7 +105,7 @@ class Bot(discord.Client):
             await asyncio.gather(self.running, return_exceptions=True)
 
 
-class Den:
+class PyGuildEnv:
     """A new guild for one test. `ann` owns it, `bob` is a member, and tests add bots.
 
     All guilds of a server have the same two people.
@@ -115,15 +115,15 @@ class Den:
         self.server = server
         self.clients: list[Client] = []
         self.bots: list[Bot] = []
-        if server not in _people:
-            _people[server] = self.person("ann"), self.person("bob")
-        self.ann, self.bob = self.clients[:] = _people[server]
+        if server not in _users:
+            _users[server] = self.create_user("ann"), self.create_user("bob")
+        self.ann, self.bob = self.clients[:] = _users[server]
         self.guild_id, self.channel_id = server.guild("Den", self.ann.name)
         server.join(self.guild_id, self.bob.name)
 
-    def person(self, name: str) -> Client:
+    def create_user(self, name: str) -> Client:
         """Create a person."""
-        client = self.server.person(f"{name}{next(_names)}")
+        client = self.server.create_user(f"{name}{next(_names)}")
         self.clients.append(client)
         return client
 
@@ -152,7 +152,7 @@ class Den:
         """Return a new bot in the guild, connected and ready."""
         bot = self.client(self.account(permissions), intents=intents, **options)
         bot.run_on()
-        await bot.told("ready")
+        await bot.next_event("ready")
         return bot
 
     def guild(self, bot: Bot) -> discord.Guild:
@@ -184,7 +184,7 @@ class Den:
             client.gateway = client.session = None  # both belong to the event loop of this test
 
 
-def point(monkeypatch: pytest.MonkeyPatch, url: str) -> None:
+def point_library_at(monkeypatch: pytest.MonkeyPatch, url: str) -> None:
     """Point discord.py to another address, as in README.md, until the test ends."""
     monkeypatch.setattr(discord.http.Route, "BASE", f"{url}/api/v10")
     gateway = yarl.URL(f"ws{url.removeprefix('http')}/gateway")
@@ -201,9 +201,9 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
 
 
 @pytest.fixture
-async def den(server: Server, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Den]:
+async def guild_env(server: Server, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[PyGuildEnv]:
     """A new guild, with discord.py pointed to the server."""
-    point(monkeypatch, server.url)
-    made = Den(server)
+    point_library_at(monkeypatch, server.url)
+    made = PyGuildEnv(server)
     yield made
     await made.close()

@@ -2,14 +2,14 @@
 
 import discord
 
-from tests.conformance.discord_py.conftest import Den
-from tests.pictures import still
+from tests.conformance.discord_py.conftest import PyGuildEnv
+from tests.support.samples.images import still
 
 PNG = still("png")
 
 
-async def test_the_application_is_changed(den: Den) -> None:
-    bot = await den.bot()
+async def test_the_application_is_changed(guild_env: PyGuildEnv) -> None:
+    bot = await guild_env.bot()
     before = await bot.application_info()
     await before.edit(
         description="Answers.",
@@ -24,20 +24,20 @@ async def test_the_application_is_changed(den: Den) -> None:
     assert (after.description, after.tags, after.flags.value) == ("Answers.", ["games"], 1 << 19)
     assert after.install_params is not None
     assert after.install_params.permissions == discord.Permissions(send_messages=True)
-    for picture in (after.icon, after.cover_image):
-        assert picture is not None
-        assert await picture.read() == PNG
+    for image in (after.icon, after.cover_image):
+        assert image is not None
+        assert await image.read() == PNG
 
 
-async def test_an_emoji_of_the_application_is_used(den: Den) -> None:
-    bot = await den.bot()
+async def test_an_emoji_of_the_application_is_used(guild_env: PyGuildEnv) -> None:
+    bot = await guild_env.bot()
     made = await bot.create_application_emoji(name="wave", image=PNG)
     assert made.is_application_owned()
     assert await made.read() == PNG
     view = discord.ui.View().add_item(discord.ui.Button(url="https://example.org", emoji=made))
-    sent = await den.text(bot).send(str(made), view=view)
+    sent = await guild_env.text(bot).send(str(made), view=view)
     await sent.add_reaction(made)
-    message = await den.text(bot).fetch_message(sent.id)
+    message = await guild_env.text(bot).fetch_message(sent.id)
     (row,) = message.components
     assert isinstance(row, discord.ActionRow)
     assert isinstance(button := row.children[0], discord.Button)

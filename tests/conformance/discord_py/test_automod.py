@@ -4,14 +4,14 @@ from datetime import timedelta
 
 import discord
 
-from tests.conformance.discord_py.conftest import Den
+from tests.conformance.discord_py.conftest import PyGuildEnv
 
 
-async def test_a_rule_and_its_actions(den: Den) -> None:
+async def test_a_rule_and_its_actions(guild_env: PyGuildEnv) -> None:
     without_content = discord.Intents.all()
     without_content.message_content = False
-    bot, blind = await den.bot(), await den.bot(intents=without_content)
-    guild, text = den.guild(bot), den.text(bot)
+    bot, blind = await guild_env.bot(), await guild_env.bot(intents=without_content)
+    guild, text = guild_env.guild(bot), guild_env.text(bot)
     actions = [
         discord.AutoModRuleAction(custom_message="No cats"),
         discord.AutoModRuleAction(channel_id=text.id),
@@ -23,24 +23,27 @@ async def test_a_rule_and_its_actions(den: Den) -> None:
         trigger=discord.AutoModTrigger(keyword_filter=["cat*"], regex_patterns=["d.g"]),
         actions=actions,
     )
-    assert (await bot.told("automod_rule_create")).id == rule.id
+    assert (await bot.next_event("automod_rule_create")).id == rule.id
     await rule.edit(enabled=True)
-    assert (await bot.told("automod_rule_update")).enabled
+    assert (await bot.next_event("automod_rule_update")).enabled
     assert (await guild.fetch_automod_rule(rule.id)).trigger.regex_patterns == ["d.g"]
     assert [each.id for each in await guild.fetch_automod_rules()] == [rule.id]
 
-    refused = await den.bob.post(f"/channels/{text.id}/messages", {"content": "my cats"})
+    refused = await guild_env.bob.post(f"/channels/{text.id}/messages", {"content": "my cats"})
     assert (refused.code, refused.body["message"]) == (200000, "No cats")
-    done = [await bot.told("automod_action") for _ in actions]
+    done = [await bot.next_event("automod_action") for _ in actions]
     assert {(each.content, each.matched_keyword) for each in done} == {("my cats", "cat*")}
     alert = await text.fetch_message(done[1].alert_system_message_id)
-    assert (alert.type, alert.author.id) == (discord.MessageType.auto_moderation_action, den.bob.id)
-    blank = await blind.told("automod_action")
+    assert (alert.type, alert.author.id) == (
+        discord.MessageType.auto_moderation_action,
+        guild_env.bob.id,
+    )
+    blank = await blind.next_event("automod_action")
     assert (blank.content, blank.matched_content) == ("", None)
 
     await rule.delete()
-    assert (await bot.told("automod_rule_delete")).name == "Cats"
+    assert (await bot.next_event("automod_rule_delete")).name == "Cats"
     entries = [each async for each in guild.audit_logs(limit=6)]
-    assert [each.action.value for each in entries] == [142, 145, 144, 143, 141, 140]
+    assert [entry.action.value for entry in entries] == [142, 145, 144, 143, 141, 140]
     assert (entries[3].extra.channel, entries[4].after.enabled) == (text, True)
     assert entries[5].after.trigger.keyword_filter == ["cat*"]

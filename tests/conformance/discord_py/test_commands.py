@@ -3,8 +3,8 @@
 import discord
 from discord import app_commands
 
-from tests.conformance.discord_py.conftest import Den
-from tests.conformance.facts import object_faults
+from tests.conformance.discord_py.conftest import PyGuildEnv
+from tests.conformance.facts import object_errors
 
 CHANGED = "GUILD_APPLICATION_COMMAND_INDEX_UPDATE"
 
@@ -15,15 +15,15 @@ async def roll(interaction: discord.Interaction, sides: app_commands.Range[int, 
     await interaction.response.send_message(sides)
 
 
-async def test_commands_are_synchronised_changed_and_limited(den: Den) -> None:
-    await den.bob.connect()
-    bot = await den.bot()
-    assert await den.bob.event(CHANGED) == {"guild_id": str(den.guild_id)}
-    tree, guild = app_commands.CommandTree(bot), den.guild(bot)
+async def test_commands_are_synchronised_changed_and_limited(guild_env: PyGuildEnv) -> None:
+    await guild_env.bob.connect()
+    bot = await guild_env.bot()
+    assert await guild_env.bob.event(CHANGED) == {"guild_id": str(guild_env.guild_id)}
+    tree, guild = app_commands.CommandTree(bot), guild_env.guild(bot)
     for place in (None, guild):
         tree.add_command(roll, guild=place)
         (made,) = await tree.sync(guild=place)
-        await den.bob.event(CHANGED)
+        await guild_env.bob.event(CHANGED)
         assert made.default_member_permissions == discord.Permissions(kick_members=True)
         (listed,) = await tree.fetch_commands(guild=place)
         assert listed.to_dict() == made.to_dict()
@@ -32,8 +32,8 @@ async def test_commands_are_synchronised_changed_and_limited(den: Den) -> None:
 
         path = f"/applications/{made.application_id}/guilds/{guild.id}/commands/{made.id}"
         nowhere = {"id": str(guild.id - 1), "type": 3, "permission": False}
-        await den.ann.put(f"{path}/permissions", {"permissions": [nowhere]})
-        told = await bot.told("raw_app_command_permissions_update")
+        await guild_env.ann.put(f"{path}/permissions", {"permissions": [nowhere]})
+        told = await bot.next_event("raw_app_command_permissions_update")
         assert isinstance(told.permissions[0].target, app_commands.AllChannels)
         assert not (await made.fetch_permissions(guild)).permissions[0].permission
         (entry,) = [each async for each in guild.audit_logs(limit=1)]
@@ -43,15 +43,15 @@ async def test_commands_are_synchronised_changed_and_limited(den: Den) -> None:
         assert await tree.fetch_commands(guild=place) == []
 
 
-async def test_the_event_of_permissions_has_discords_form(den: Den) -> None:
-    bot = den.account()
+async def test_the_event_of_permissions_has_discords_form(guild_env: PyGuildEnv) -> None:
+    bot = guild_env.account()
     await bot.connect(intents=0)
-    path = f"/applications/{bot.id}/guilds/{den.guild_id}/commands"
-    nobody = {"permissions": [{"id": den.guild_id, "type": 1, "permission": False}]}
-    await den.ann.put(f"{path}/{bot.id}/permissions", nobody)
+    path = f"/applications/{bot.id}/guilds/{guild_env.guild_id}/commands"
+    nobody = {"permissions": [{"id": guild_env.guild_id, "type": 1, "permission": False}]}
+    await guild_env.ann.put(f"{path}/{bot.id}/permissions", nobody)
     told = await bot.event("APPLICATION_COMMAND_PERMISSIONS_UPDATE")
-    assert object_faults("CommandPermissionsResponse", told, "") == []
-    assert (await den.ann.put(f"{path}/permissions", [])).status == 405
-    await den.bob.connect()
-    await den.ann.delete(f"/guilds/{den.guild_id}/members/{bot.id}")
-    await den.bob.event(CHANGED)
+    assert object_errors("CommandPermissionsResponse", told, "") == []
+    assert (await guild_env.ann.put(f"{path}/permissions", [])).status == 405
+    await guild_env.bob.connect()
+    await guild_env.ann.delete(f"/guilds/{guild_env.guild_id}/members/{bot.id}")
+    await guild_env.bob.event(CHANGED)

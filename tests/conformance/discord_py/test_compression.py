@@ -7,7 +7,7 @@ from typing import Any
 import discord
 import pytest
 
-from tests.conformance.discord_py.conftest import Den
+from tests.conformance.discord_py.conftest import PyGuildEnv
 
 
 def context_without_zstd(monkeypatch: pytest.MonkeyPatch) -> Any:
@@ -25,7 +25,7 @@ def context_without_zstd(monkeypatch: pytest.MonkeyPatch) -> Any:
 
 @pytest.mark.parametrize("stream", ["zstd-stream", "zlib-stream"])
 async def test_a_bot_gets_messages_with_each_compression(
-    den: Den, monkeypatch: pytest.MonkeyPatch, stream: str
+    guild_env: PyGuildEnv, monkeypatch: pytest.MonkeyPatch, stream: str
 ) -> None:
     context: Any = discord.utils._ActiveDecompressionContext
     assert context.COMPRESSION_TYPE == "zstd-stream"
@@ -49,9 +49,9 @@ async def test_a_bot_gets_messages_with_each_compression(
 
     monkeypatch.setattr(discord.http.HTTPClient, "ws_connect", seen)
     monkeypatch.setattr(context, "decompress", heard)
-    bot = await den.bot()
+    bot = await guild_env.bot()
     for text in ("x", "long " * 300, "x"):
-        await den.say(den.ann, text)
-        assert (await bot.told("message")).content == text.strip()
+        await guild_env.say(guild_env.ann, text)
+        assert (await bot.next_event("message")).content == text.strip()
     assert f"compress={stream}" in asked[0]
     assert sum('"MESSAGE_CREATE"' in text for text in read) == 3

@@ -8,17 +8,16 @@ import discord
 import pytest
 
 from hearth.actions.all import MODULES
-from hearth.actions.unsupported import UNSUPPORTED
-from hearth.core.errors import Refused
-from hearth.core.operations import OPERATIONS
-from hearth.net.rest.routes import Routes
-from tests.conformance.discord_py.conftest import Den
+from hearth.core.errors import ApiError
+from hearth.core.operations import OPERATIONS, UNSUPPORTED
+from hearth.net.rest.router import Router
+from tests.conformance.call_recorder import FILE
+from tests.conformance.discord_py.conftest import PyGuildEnv
 from tests.conformance.facts import FACTS
-from tests.conformance.witness import FILE
 
 assert MODULES
 
-ROUTES = Routes([*OPERATIONS.values(), *UNSUPPORTED.values()])
+ROUTES = Router([*OPERATIONS.values(), *UNSUPPORTED.values()])
 CORE = {name for name, facts in FACTS["operations"].items() if facts["class"] == "CORE"}
 
 WAITING: dict[str, str] = {}
@@ -32,37 +31,37 @@ def test_every_core_operation_with_a_method_is_driven() -> None:
     ):
         try:
             methods.add(ROUTES.find(method, re.sub(r"{\w+}", "1", path))[0].name)
-        except Refused:
+        except ApiError:
             continue
     driven = {*json.loads(FILE.read_text())["discord.py"]}
     assert len(methods & CORE) > 55
     assert methods & CORE - driven == {*WAITING} & methods
 
 
-async def test_members_of_roles_are_counted(den: Den) -> None:
-    bot = await den.bot()
-    guild = den.guild(bot)
+async def test_members_of_roles_are_counted(guild_env: PyGuildEnv) -> None:
+    bot = await guild_env.bot()
+    guild = guild_env.guild(bot)
     role = await guild.create_role(name="crew")
-    bob = guild.get_member(den.bob.id)
+    bob = guild.get_member(guild_env.bob.id)
     assert bob is not None
     await bob.add_roles(role)
     counts = await guild.role_member_counts()
     assert counts[role] == 1
 
 
-async def test_a_bot_can_change_its_name(den: Den) -> None:
-    bot, other = await den.bot(), await den.bot()
+async def test_a_bot_can_change_its_name(guild_env: PyGuildEnv) -> None:
+    bot, other = await guild_env.bot(), await guild_env.bot()
     assert bot.user is not None
     name = f"{bot.user.name}x"
     edited = await bot.user.edit(username=name)
     assert edited.name == name
-    before, after = await other.told("user_update")
+    before, after = await other.next_event("user_update")
     assert (f"{before.name}x", after.name) == (name, name)
 
 
-async def test_lists_of_unsupported_features_are_empty(den: Den) -> None:
-    bot = await den.bot()
-    guild, channel = den.guild(bot), den.text(bot)
+async def test_lists_of_unsupported_features_are_empty(guild_env: PyGuildEnv) -> None:
+    bot = await guild_env.bot()
+    guild, channel = guild_env.guild(bot), guild_env.text(bot)
     assert bot.application_id is not None
     found = [
         await guild.webhooks(),
@@ -87,8 +86,8 @@ async def test_lists_of_unsupported_features_are_empty(den: Den) -> None:
     assert await guild.vanity_invite() is None
 
 
-async def test_an_unknown_webhook_is_refused(den: Den) -> None:
-    bot = await den.bot()
+async def test_an_unknown_webhook_is_rejected(guild_env: PyGuildEnv) -> None:
+    bot = await guild_env.bot()
     webhook = discord.Webhook.partial(5, "x" * 68, client=bot)
     with pytest.raises(discord.NotFound) as missing:
         await webhook.send("nobody reads this")

@@ -4,44 +4,44 @@ import io
 
 import discord
 
-from tests.conformance.discord_py.conftest import Den
-from tests.pictures import still
+from tests.conformance.discord_py.conftest import PyGuildEnv
+from tests.support.samples.images import still
 
 
-async def test_files_are_sent_read_kept_and_replaced(den: Den) -> None:
-    bot, other = await den.bot(), await den.bot()
+async def test_files_are_sent_read_kept_and_replaced(guild_env: PyGuildEnv) -> None:
+    bot, other = await guild_env.bot(), await guild_env.bot()
     files = [
         discord.File(io.BytesIO(still()), "p.png", description="a picture"),
         discord.File(io.BytesIO(b"hello"), "a.txt", spoiler=True),
     ]
-    sent = await den.text(bot).send("two", files=files)
-    told = await other.told("message", lambda message: message.id == sent.id)
-    picture, text = told.attachments
-    assert (picture.filename, picture.width, picture.height) == ("p.png", 40, 20)
-    assert (picture.description, picture.content_type) == ("a picture", "image/png")
+    sent = await guild_env.text(bot).send("two", files=files)
+    told = await other.next_event("message", lambda message: message.id == sent.id)
+    image, text = told.attachments
+    assert (image.filename, image.width, image.height) == ("p.png", 40, 20)
+    assert (image.description, image.content_type) == ("a picture", "image/png")
     assert (text.filename, text.is_spoiler(), text.size) == ("SPOILER_a.txt", True, 5)
-    assert await picture.read() == await picture.read(use_cached=True) == still()
+    assert await image.read() == await image.read(use_cached=True) == still()
     assert await text.read() == b"hello"
     edited = await sent.edit(attachments=[sent.attachments[1]])
-    assert [each.filename for each in edited.attachments] == ["SPOILER_a.txt"]
+    assert [attachment.filename for attachment in edited.attachments] == ["SPOILER_a.txt"]
     edited = await edited.add_files(discord.File(io.BytesIO(b"more"), "b.txt"))
-    assert [each.filename for each in edited.attachments] == ["SPOILER_a.txt", "b.txt"]
-    fetched = await den.text(other).fetch_message(sent.id)
-    assert [await each.read() for each in fetched.attachments] == [b"hello", b"more"]
-    fetched = await den.text(bot).fetch_message(sent.id)
+    assert [attachment.filename for attachment in edited.attachments] == ["SPOILER_a.txt", "b.txt"]
+    fetched = await guild_env.text(other).fetch_message(sent.id)
+    assert [await attachment.read() for attachment in fetched.attachments] == [b"hello", b"more"]
+    fetched = await guild_env.text(bot).fetch_message(sent.id)
     edited = await fetched.remove_attachments(fetched.attachments[0])
-    assert [each.filename for each in edited.attachments] == ["b.txt"]
-    alone = await den.text(bot).send(file=discord.File(io.BytesIO(b"x"), "x.bin"))
+    assert [attachment.filename for attachment in edited.attachments] == ["b.txt"]
+    alone = await guild_env.text(bot).send(file=discord.File(io.BytesIO(b"x"), "x.bin"))
     assert alone.content == ""
 
 
-async def test_an_embed_shows_a_file_of_its_message(den: Den) -> None:
-    bot, other = await den.bot(), await den.bot()
+async def test_an_embed_shows_a_file_of_its_message(guild_env: PyGuildEnv) -> None:
+    bot, other = await guild_env.bot(), await guild_env.bot()
     embed = discord.Embed(title="Chart").set_image(url="attachment://chart.png")
     embed.set_footer(text="made here", icon_url="attachment://chart.png")
     chart = discord.File(io.BytesIO(still()), "chart.png")
-    sent = await den.text(bot).send(embed=embed, file=chart)
-    told = await other.told("message")
+    sent = await guild_env.text(bot).send(embed=embed, file=chart)
+    told = await other.next_event("message")
     for message in (sent, told):
         (shown,) = message.embeds
         assert message.attachments == []

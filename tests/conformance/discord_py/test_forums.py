@@ -5,14 +5,14 @@ import io
 import aiohttp
 import discord
 
-from tests.conformance.discord_py.conftest import Den
-from tests.conformance.facts import reply_faults
-from tests.pictures import still
+from tests.conformance.discord_py.conftest import PyGuildEnv
+from tests.conformance.facts import response_errors
+from tests.support.samples.images import still
 
 
-async def test_a_forum_with_tags_and_posts(den: Den) -> None:
-    bot = await den.bot()
-    guild = den.guild(bot)
+async def test_a_forum_with_tags_and_posts(guild_env: PyGuildEnv) -> None:
+    bot = await guild_env.bot()
+    guild = guild_env.guild(bot)
     forum = await guild.create_forum(
         "help",
         topic="Search first.",
@@ -23,15 +23,15 @@ async def test_a_forum_with_tags_and_posts(den: Den) -> None:
     )
     done = await forum.create_tag(name="done", moderated=True)
     forum = await forum.edit(require_tag=True)
-    await bot.told("guild_channel_update", lambda _, after: after.flags.require_tag)
+    await bot.next_event("guild_channel_update", lambda _, after: after.flags.require_tag)
     bug = forum.available_tags[0]
     assert (str(bug.emoji), str(forum.default_reaction_emoji), done.moderated) == ("🐛", "👍", True)
     assert (await guild.create_forum("photos", media=True)).is_media()
 
     file = discord.File(io.BytesIO(still()), "a.png")
     post, first = await forum.create_thread(name="Crash", file=file, applied_tags=[bug])
-    assert (await bot.told("thread_create")).applied_tags == [bug]
-    assert (await bot.told("message")).id == first.id == post.id
+    assert (await bot.next_event("thread_create")).applied_tags == [bug]
+    assert (await bot.next_event("message")).id == first.id == post.id
     async with aiohttp.request("GET", first.attachments[0].url) as download:
         assert download.status == 200
     post = await post.edit(pinned=True, applied_tags=[bug, done])
@@ -42,7 +42,13 @@ async def test_a_forum_with_tags_and_posts(den: Den) -> None:
     hook = await forum.create_webhook(name="Builds")
     sent = await hook.send("Failed", thread_name="Build 7", applied_tags=[bug], wait=True)
     assert sent.channel.id == sent.id
-    found = await den.bob.get(f"/channels/{forum.id}/threads/search")
-    assert [each["id"] for each in found.body["first_messages"]] == [str(post.id), str(sent.id)]
-    assert reply_faults("thread_search", found.body) == []
-    assert reply_faults("get_channel", (await den.bob.get(f"/channels/{forum.id}")).body) == []
+    found = await guild_env.bob.get(f"/channels/{forum.id}/threads/search")
+    assert [message["id"] for message in found.body["first_messages"]] == [
+        str(post.id),
+        str(sent.id),
+    ]
+    assert response_errors("thread_search", found.body) == []
+    assert (
+        response_errors("get_channel", (await guild_env.bob.get(f"/channels/{forum.id}")).body)
+        == []
+    )

@@ -4,26 +4,28 @@ from urllib.parse import urlsplit
 
 import discord
 
-from tests.conformance.discord_py.conftest import Den
+from tests.conformance.discord_py.conftest import PyGuildEnv
 
 
-async def test_an_integration_is_added_listed_and_deleted(den: Den) -> None:
-    bot = await den.bot()
-    wish = {"username": f"added{den.guild_id}", "owner": den.ann.name}
-    id = int(den.server.operate("create_bot", wish)["application_id"])
+async def test_an_integration_is_added_listed_and_deleted(guild_env: PyGuildEnv) -> None:
+    bot = await guild_env.bot()
+    wish = {"username": f"added{guild_env.guild_id}", "owner": guild_env.ann.name}
+    id = int(guild_env.server.admin_call("create_bot", wish)["application_id"])
     link = discord.utils.oauth_url(id, permissions=discord.Permissions(kick_members=True))
-    yes = {"authorize": True, "guild_id": den.guild_id}
-    assert (await den.ann.post(f"/oauth2/authorize?{urlsplit(link).query}", yes)).status == 200
-    role = await bot.told("guild_role_create")
+    yes = {"authorize": True, "guild_id": guild_env.guild_id}
+    assert (
+        await guild_env.ann.post(f"/oauth2/authorize?{urlsplit(link).query}", yes)
+    ).status == 200
+    role = await bot.next_event("guild_role_create")
     assert (role.is_bot_managed(), role.permissions.kick_members) == (True, True)
-    told = await bot.told("integration_create")
-    assert (told.application.id, told.user.id) == (id, den.ann.id)
-    await bot.told("guild_integrations_update")
+    told = await bot.next_event("integration_create")
+    assert (told.application.id, told.user.id) == (id, guild_env.ann.id)
+    await bot.next_event("guild_integrations_update")
 
-    listed = {each.id: each for each in await den.guild(bot).integrations()}
+    listed = {each.id: each for each in await guild_env.guild(bot).integrations()}
     assert {*listed} == {bot.application_id, id}
     await listed[id].delete(reason="unused")
-    assert (await bot.told("raw_integration_delete")).application_id == id
+    assert (await bot.next_event("raw_integration_delete")).application_id == id
     action = discord.AuditLogAction.integration_delete
-    (entry,) = [each async for each in den.guild(bot).audit_logs(action=action)]
+    (entry,) = [each async for each in guild_env.guild(bot).audit_logs(action=action)]
     assert (entry.reason, entry.before.name) == ("unused", wish["username"])

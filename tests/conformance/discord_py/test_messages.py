@@ -5,101 +5,101 @@ from datetime import UTC, datetime
 import discord
 import pytest
 
-from tests.conformance.discord_py.conftest import ADMINISTRATOR, Den
+from tests.conformance.discord_py.conftest import ADMINISTRATOR, PyGuildEnv
 
 VIEW_SEND_HISTORY = 1 << 10 | 1 << 11 | 1 << 16
 
 
-async def test_a_sent_message_reaches_its_author_and_others(den: Den) -> None:
-    bot, other = await den.bot(), await den.bot()
-    sent = await den.text(bot).send("hello")
-    assert sent.author == den.guild(bot).me
-    assert sent.guild == den.guild(bot)
+async def test_a_sent_message_reaches_its_author_and_others(guild_env: PyGuildEnv) -> None:
+    bot, other = await guild_env.bot(), await guild_env.bot()
+    sent = await guild_env.text(bot).send("hello")
+    assert sent.author == guild_env.guild(bot).me
+    assert sent.guild == guild_env.guild(bot)
     assert sent.type is discord.MessageType.default
     assert sent.edited_at is None
     for client in (bot, other):
-        told = await client.told("message")
+        told = await client.next_event("message")
         assert (told.id, told.content) == (sent.id, "hello")
-        assert told.channel == den.text(client)
+        assert told.channel == guild_env.text(client)
         assert isinstance(told.author, discord.Member)
         assert told.author.id == bot.account.id
         assert told.created_at == sent.created_at
-        assert den.text(client).last_message_id == sent.id
+        assert guild_env.text(client).last_message_id == sent.id
 
 
-async def test_a_message_of_a_person_arrives(den: Den) -> None:
-    bot = await den.bot()
-    message_id = await den.say(den.bob, "hi <:wave:1>")
-    told = await bot.told("message")
+async def test_a_message_of_a_user_arrives(guild_env: PyGuildEnv) -> None:
+    bot = await guild_env.bot()
+    message_id = await guild_env.say(guild_env.bob, "hi <:wave:1>")
+    told = await bot.next_event("message")
     assert (told.id, told.content) == (message_id, "hi <:wave:1>")
-    assert told.author == den.guild(bot).get_member(den.bob.id)
+    assert told.author == guild_env.guild(bot).get_member(guild_env.bob.id)
     assert not told.author.bot
 
 
-async def test_a_reply_contains_its_reference(den: Den) -> None:
-    bot = await den.bot()
-    await den.say(den.bob, "question")
-    question = await bot.told("message")
+async def test_a_reply_contains_its_reference(guild_env: PyGuildEnv) -> None:
+    bot = await guild_env.bot()
+    await guild_env.say(guild_env.bob, "question")
+    question = await bot.next_event("message")
     answer = await question.reply("answer")
     assert answer.type is discord.MessageType.reply
     assert answer.reference is not None
     assert answer.reference.message_id == question.id
-    told = await bot.told("message")
+    told = await bot.next_event("message")
     assert told.reference.resolved.content == "question"
-    assert [user.id for user in told.mentions] == [den.bob.id]
+    assert [user.id for user in told.mentions] == [guild_env.bob.id]
     quiet = await question.reply("quietly", mention_author=False)
     assert quiet.mentions == []
     await question.delete()
-    told = await den.text(bot).fetch_message(answer.id)
+    told = await guild_env.text(bot).fetch_message(answer.id)
     assert told.reference is not None
     assert isinstance(told.reference.resolved, discord.DeletedReferencedMessage)
 
 
-async def test_replying_to_a_missing_message_is_refused(den: Den) -> None:
-    bot = await den.bot()
-    gone = await den.text(bot).send("gone")
+async def test_replying_to_a_missing_message_is_rejected(guild_env: PyGuildEnv) -> None:
+    bot = await guild_env.bot()
+    gone = await guild_env.text(bot).send("gone")
     await gone.delete()
     with pytest.raises(discord.HTTPException) as refused:
-        await den.text(bot).send("to nothing", reference=gone)
+        await guild_env.text(bot).send("to nothing", reference=gone)
     assert (refused.value.status, refused.value.code) == (400, 50035)
     reference = gone.to_reference(fail_if_not_exists=False)
-    sent = await den.text(bot).send("alone", reference=reference)
+    sent = await guild_env.text(bot).send("alone", reference=reference)
     assert sent.reference is None
 
 
-async def test_an_edit_event_has_the_old_and_the_new_message(den: Den) -> None:
-    bot, other = await den.bot(), await den.bot()
-    sent = await den.text(bot).send("one")
-    await other.told("message")
+async def test_an_edit_event_has_the_old_and_the_new_message(guild_env: PyGuildEnv) -> None:
+    bot, other = await guild_env.bot(), await guild_env.bot()
+    sent = await guild_env.text(bot).send("one")
+    await other.next_event("message")
     edited = await sent.edit(content="two")
     assert edited.content == "two"
     assert edited.edited_at is not None
-    before, after = await other.told("message_edit")
+    before, after = await other.next_event("message_edit")
     assert (before.content, after.content) == ("one", "two")
     assert after.edited_at == edited.edited_at
-    raw = await other.told("raw_message_edit")
+    raw = await other.next_event("raw_message_edit")
     assert raw.message_id == sent.id
     assert raw.cached_message is not None
-    assert (await den.text(other).fetch_message(sent.id)).content == "two"
+    assert (await guild_env.text(other).fetch_message(sent.id)).content == "two"
 
 
-async def test_a_deletion_is_announced(den: Den) -> None:
-    bot, other = await den.bot(), await den.bot()
-    sent = await den.text(bot).send("short")
-    await other.told("message")
+async def test_a_deletion_is_announced(guild_env: PyGuildEnv) -> None:
+    bot, other = await guild_env.bot(), await guild_env.bot()
+    sent = await guild_env.text(bot).send("short")
+    await other.next_event("message")
     await sent.delete()
-    assert (await other.told("message_delete")).id == sent.id
-    assert (await other.told("raw_message_delete")).guild_id == den.guild_id
+    assert (await other.next_event("message_delete")).id == sent.id
+    assert (await other.next_event("raw_message_delete")).guild_id == guild_env.guild_id
     with pytest.raises(discord.NotFound) as refused:
-        await den.text(bot).fetch_message(sent.id)
+        await guild_env.text(bot).fetch_message(sent.id)
     assert (refused.value.status, refused.value.code) == (404, 10008)
     with pytest.raises(discord.NotFound):
         await sent.delete()
 
 
-async def test_history_is_read_in_both_directions(den: Den) -> None:
-    bot = await den.bot()
-    channel = den.text(bot)
+async def test_history_is_read_in_both_directions(guild_env: PyGuildEnv) -> None:
+    bot = await guild_env.bot()
+    channel = guild_env.text(bot)
     sent = [await channel.send(str(number)) for number in range(110)]
     texts = [message.content for message in sent]
 
@@ -121,8 +121,8 @@ async def test_history_is_read_in_both_directions(den: Den) -> None:
     assert await read(before=sent[0]) == []
 
 
-async def test_embeds_round_trip(den: Den) -> None:
-    bot = await den.bot()
+async def test_embeds_round_trip(guild_env: PyGuildEnv) -> None:
+    bot = await guild_env.bot()
     embed = discord.Embed(
         title="Title",
         description="**Description**",
@@ -134,10 +134,10 @@ async def test_embeds_round_trip(den: Den) -> None:
     embed.set_footer(text="Footer")
     embed.add_field(name="Field", value="Value", inline=False)
     embed.add_field(name="Other", value="Inline")
-    sent = await den.text(bot).send(embed=embed)
+    sent = await guild_env.text(bot).send(embed=embed)
     assert sent.embeds == [embed]
-    assert (await bot.told("message")).embeds == [embed]
-    assert (await den.text(bot).fetch_message(sent.id)).embeds == [embed]
+    assert (await bot.next_event("message")).embeds == [embed]
+    assert (await guild_env.text(bot).fetch_message(sent.id)).embeds == [embed]
     two = [discord.Embed(title="One"), discord.Embed(title="Two")]
     assert (await sent.edit(content="text", embeds=two)).embeds == two
     assert (await sent.edit(suppress=True)).flags.suppress_embeds
@@ -145,62 +145,64 @@ async def test_embeds_round_trip(den: Den) -> None:
     assert (bare.content, bare.embeds) == ("text", [])
 
 
-async def test_an_oversized_embed_is_refused(den: Den) -> None:
-    bot = await den.bot()
+async def test_an_oversized_embed_is_rejected(guild_env: PyGuildEnv) -> None:
+    bot = await guild_env.bot()
     with pytest.raises(discord.HTTPException) as refused:
-        await den.text(bot).send(embed=discord.Embed(title="x" * 257))
+        await guild_env.text(bot).send(embed=discord.Embed(title="x" * 257))
     assert (refused.value.status, refused.value.code) == (400, 50035)
     assert "embeds.0.title" in refused.value.text
 
 
-async def test_allowed_mentions(den: Den) -> None:
-    bot = await den.bot()
-    guild, channel = den.guild(bot), den.text(bot)
+async def test_allowed_mentions(guild_env: PyGuildEnv) -> None:
+    bot = await guild_env.bot()
+    guild, channel = guild_env.guild(bot), guild_env.text(bot)
     role = await guild.create_role(name="crew", mentionable=False)
-    text = f"@everyone <@{den.bob.id}> <@&{role.id}> <#{channel.id}>"
+    text = f"@everyone <@{guild_env.bob.id}> <@&{role.id}> <#{channel.id}>"
     loud = await channel.send(text)
     assert loud.mention_everyone
-    assert [user.id for user in loud.mentions] == [den.bob.id]
+    assert [user.id for user in loud.mentions] == [guild_env.bob.id]
     assert loud.role_mentions == [role]
     assert loud.channel_mentions == [channel]
     quiet = await channel.send(text, allowed_mentions=discord.AllowedMentions.none())
     assert (quiet.mention_everyone, quiet.mentions, quiet.role_mentions) == (False, [], [])
-    only = discord.AllowedMentions(everyone=False, users=[discord.Object(den.bob.id)], roles=False)
+    only = discord.AllowedMentions(
+        everyone=False, users=[discord.Object(guild_env.bob.id)], roles=False
+    )
     some = await channel.send(text, allowed_mentions=only)
     assert (some.mention_everyone, some.role_mentions) == (False, [])
-    assert [user.id for user in some.mentions] == [den.bob.id]
+    assert [user.id for user in some.mentions] == [guild_env.bob.id]
 
 
-async def test_the_nonce_is_returned(den: Den) -> None:
-    bot = await den.bot()
-    sent = await den.text(bot).send("once", nonce="7f")
+async def test_the_nonce_is_returned(guild_env: PyGuildEnv) -> None:
+    bot = await guild_env.bot()
+    sent = await guild_env.text(bot).send("once", nonce="7f")
     assert sent.nonce == "7f"
-    assert (await bot.told("message")).nonce == "7f"
+    assert (await bot.next_event("message")).nonce == "7f"
 
 
-async def test_silent_and_empty_messages(den: Den) -> None:
-    bot = await den.bot()
-    assert (await den.text(bot).send("hush", silent=True)).flags.suppress_notifications
+async def test_silent_and_empty_messages(guild_env: PyGuildEnv) -> None:
+    bot = await guild_env.bot()
+    assert (await guild_env.text(bot).send("hush", silent=True)).flags.suppress_notifications
     with pytest.raises(discord.HTTPException) as refused:
-        await den.text(bot).send("  ")
+        await guild_env.text(bot).send("  ")
     assert refused.value.code == 50006
     with pytest.raises(discord.HTTPException) as refused:
-        await den.text(bot).send("x" * 2001)
+        await guild_env.text(bot).send("x" * 2001)
     assert refused.value.code == 50035
     assert "content" in refused.value.text
 
 
-async def test_delete_after_and_purging_one_by_one(den: Den) -> None:
-    bot = await den.bot()
-    short = await den.text(bot).send("short", delete_after=0.01)
-    assert (await bot.told("message_delete")).id == short.id
+async def test_delete_after_and_purging_one_by_one(guild_env: PyGuildEnv) -> None:
+    bot = await guild_env.bot()
+    short = await guild_env.text(bot).send("short", delete_after=0.01)
+    assert (await bot.next_event("message_delete")).id == short.id
 
 
-async def test_sending_needs_a_permission(den: Den) -> None:
-    bot = await den.bot(VIEW_SEND_HISTORY)
-    channel = den.text(bot)
-    message_id = await den.say(den.ann, "mine")
-    told = await bot.told("message")
+async def test_sending_needs_a_permission(guild_env: PyGuildEnv) -> None:
+    bot = await guild_env.bot(VIEW_SEND_HISTORY)
+    channel = guild_env.text(bot)
+    message_id = await guild_env.say(guild_env.ann, "mine")
+    told = await bot.next_event("message")
     assert told.id == message_id
     with pytest.raises(discord.Forbidden) as refused:
         await told.edit(content="yours")
@@ -209,36 +211,36 @@ async def test_sending_needs_a_permission(den: Den) -> None:
         await told.delete()
     assert refused.value.code == 50013
     deny = {"type": 0, "deny": str(1 << 11)}
-    path = f"/channels/{den.channel_id}/permissions/{den.guild(bot).self_role.id}"  # type: ignore
-    assert (await den.ann.put(path, deny)).status == 204
-    await bot.told("guild_channel_update")
-    assert not channel.permissions_for(den.guild(bot).me).send_messages
+    path = f"/channels/{guild_env.channel_id}/permissions/{guild_env.guild(bot).self_role.id}"  # type: ignore
+    assert (await guild_env.ann.put(path, deny)).status == 204
+    await bot.next_event("guild_channel_update")
+    assert not channel.permissions_for(guild_env.guild(bot).me).send_messages
     with pytest.raises(discord.Forbidden) as refused:
         await channel.send("nothing")
     assert refused.value.code == 50013
 
 
-async def test_hidden_channels_are_refused_with_missing_access(den: Den) -> None:
-    bot = await den.bot(0)
-    channel = den.text(bot)
+async def test_hidden_channels_are_rejected_with_missing_access(guild_env: PyGuildEnv) -> None:
+    bot = await guild_env.bot(0)
+    channel = guild_env.text(bot)
     hide = {"type": 0, "deny": str(1 << 10)}
-    path = f"/channels/{den.channel_id}/permissions/{den.guild_id}"
-    assert (await den.ann.put(path, hide)).status == 204
-    assert await bot.told("guild_channel_delete") == channel
-    assert den.guild(bot).get_channel(den.channel_id) is None
+    path = f"/channels/{guild_env.channel_id}/permissions/{guild_env.guild_id}"
+    assert (await guild_env.ann.put(path, hide)).status == 204
+    assert await bot.next_event("guild_channel_delete") == channel
+    assert guild_env.guild(bot).get_channel(guild_env.channel_id) is None
     with pytest.raises(discord.Forbidden) as refused:
         await channel.send("nothing")
     assert (refused.value.status, refused.value.code) == (403, 50001)
-    await den.say(den.ann, "secret")
-    assert (await den.ann.delete(path)).status == 204
-    assert (await bot.told("guild_channel_create")).id == den.channel_id
-    await den.say(den.ann, "open")
-    assert (await bot.told("message")).content == "open"
+    await guild_env.say(guild_env.ann, "secret")
+    assert (await guild_env.ann.delete(path)).status == 204
+    assert (await bot.next_event("guild_channel_create")).id == guild_env.channel_id
+    await guild_env.say(guild_env.ann, "open")
+    assert (await bot.next_event("message")).content == "open"
     assert [message.content async for message in channel.history()] == ["open", "secret"]
 
 
-async def test_an_unknown_channel_is_not_found(den: Den) -> None:
-    bot = await den.bot(ADMINISTRATOR)
+async def test_an_unknown_channel_is_not_found(guild_env: PyGuildEnv) -> None:
+    bot = await guild_env.bot(ADMINISTRATOR)
     with pytest.raises(discord.NotFound) as refused:
         await bot.fetch_channel(1)
     assert refused.value.code == 10003

@@ -2,19 +2,19 @@
 
 import discord
 
-from tests.conformance.discord_py.conftest import Den
+from tests.conformance.discord_py.conftest import PyGuildEnv
 
 
-async def test_threads_from_their_start_to_their_deletion(den: Den) -> None:
-    bot = await den.bot()
-    guild, channel = den.guild(bot), den.text(bot)
-    bob = discord.Object(den.bob.id)
+async def test_threads_from_their_start_to_their_deletion(guild_env: PyGuildEnv) -> None:
+    bot = await guild_env.bot()
+    guild, channel = guild_env.guild(bot), guild_env.text(bot)
+    bob = discord.Object(guild_env.bob.id)
     source = await channel.send("Tea?")
     public = await source.create_thread(name="Tea", auto_archive_duration=60)
-    assert (await bot.told("thread_create")).id == public.id == source.id
+    assert (await bot.next_event("thread_create")).id == public.id == source.id
     assert (await channel.fetch_message(source.id)).thread == public
     said = await public.send("Green")
-    heard = await bot.told("message", lambda message: message.id == said.id)
+    heard = await bot.next_event("message", lambda message: message.id == said.id)
     assert isinstance(heard.channel, discord.Thread)
     kinds = [each.type async for each in public.history()]
     assert kinds == [discord.MessageType.default, discord.MessageType.thread_starter_message]
@@ -25,14 +25,14 @@ async def test_threads_from_their_start_to_their_deletion(den: Den) -> None:
 
     private = await channel.create_thread(name="Aside", invitable=False)
     await private.add_user(bob)
-    await bot.told("thread_member_join", lambda member: member.id == bob.id)
+    await bot.next_event("thread_member_join", lambda member: member.id == bob.id)
     assert (await private.fetch_member(bob.id)).thread_id == private.id
     assert len(await private.fetch_members()) == 2
     await private.remove_user(bob)
-    assert (await bot.told("thread_member_remove")).id == bob.id
+    assert (await bot.next_event("thread_member_remove")).id == bob.id
     assert await guild.active_threads() == [private, public]
-    second = den.guild(await den.bot())
-    assert {each.name for each in second.threads} == {"Tea", "Aside"}
+    second = guild_env.guild(await guild_env.bot())
+    assert {thread.name for thread in second.threads} == {"Tea", "Aside"}
 
     assert (await public.edit(archived=True, locked=True)).message_count == 2
     await private.edit(archived=True, reason="done")
@@ -42,4 +42,4 @@ async def test_threads_from_their_start_to_their_deletion(den: Den) -> None:
     entry = await anext(guild.audit_logs(action=discord.AuditLogAction.thread_update))
     assert (entry.target, entry.after.archived, entry.reason) == (private, True, "done")
     await public.delete()
-    assert (await bot.told("raw_thread_delete")).thread_id == public.id
+    assert (await bot.next_event("raw_thread_delete")).thread_id == public.id

@@ -4,15 +4,15 @@ import io
 
 import discord
 
-from tests.conformance.discord_py.conftest import Den
-from tests.pictures import still
+from tests.conformance.discord_py.conftest import PyGuildEnv
+from tests.support.samples.images import still
 
 
-async def test_a_webhook_from_its_creation_to_its_deletion(den: Den) -> None:
-    bot = await den.bot()
-    guild, channel = den.guild(bot), den.text(bot)
+async def test_a_webhook_from_its_creation_to_its_deletion(guild_env: PyGuildEnv) -> None:
+    bot = await guild_env.bot()
+    guild, channel = guild_env.guild(bot), guild_env.text(bot)
     made = await channel.create_webhook(name="Builds", avatar=still())
-    assert await bot.told("webhooks_update") == channel
+    assert await bot.next_event("webhooks_update") == channel
     assert await channel.webhooks() == await guild.webhooks() == [await bot.fetch_webhook(made.id)]
     assert (await made.edit(name="Deploys", reason="clearer")).name == "Deploys"
     entry = await anext(guild.audit_logs(action=discord.AuditLogAction.webhook_update))
@@ -24,7 +24,7 @@ async def test_a_webhook_from_its_creation_to_its_deletion(den: Den) -> None:
     assert (await hook.edit(name="Own", prefer_auth=False)).name == "Own"
     file = discord.File(io.BytesIO(b"log"), "a.txt")
     sent = await hook.send("Start", username="CI", file=file, wait=True)
-    heard = await bot.told("message", lambda message: message.id == sent.id)
+    heard = await bot.next_event("message", lambda message: message.id == sent.id)
     assert (heard.webhook_id, heard.author.name, heard.author.bot) == (made.id, "CI", True)
     assert await heard.author.avatar.read()
     await sent.edit(content="Done", attachments=[])

@@ -15,12 +15,12 @@ from pathlib import Path
 
 import pytest
 
-from tests import apart
 from tests.conformance.discord_js.conftest import INSTALLED, JS, node_binary
-from tests.conformance.examples.members import PATIENCE_S, PAUSE_S, Json, Member
-from tests.harness import PASSWORD, Server, own_port
-from tests.requirements import CACHE, missing, slow_only, unsupported
+from tests.conformance.examples.members import POLL_INTERVAL_S, TIMEOUT_S, Json, MemberClient
+from tests.support.cluster import namespaces
+from tests.support.harness import PASSWORD, Server, reserve_port
 from tests.support.paths import ROOT
+from tests.support.requirements import CACHE, missing, slow_only, unsupported
 
 HERE = Path(__file__).parent
 GUIDE = ROOT / "docs" / "bots.md"
@@ -39,7 +39,7 @@ hikari also reports the wrong signature with which the server tests an endpoint.
 _names = count()
 
 
-def installed(name: str) -> Path:
+def require_installed(name: str) -> Path:
     """Return a folder of programs. Skips the test if the folder is missing."""
     slow_only(name)
     if not (EXAMPLES / name).is_dir():
@@ -64,18 +64,18 @@ class Program:
 
     async def prints(self, words: str, times: int = 1) -> None:
         """Wait until the output contains `words`."""
-        deadline = time.monotonic() + PATIENCE_S
+        deadline = time.monotonic() + TIMEOUT_S
         while True:
             ended = self.process.poll() is not None
             if self.output.count(words) >= times:
                 return
             assert not ended, f"the program ended before {words!r}"
             assert time.monotonic() < deadline, f"the program did not print {words!r}"
-            await asyncio.sleep(PAUSE_S)
+            await asyncio.sleep(POLL_INTERVAL_S)
 
     async def ends(self) -> None:
         """Wait until the program ends with success."""
-        assert await asyncio.to_thread(self.process.wait, PATIENCE_S) == 0
+        assert await asyncio.to_thread(self.process.wait, TIMEOUT_S) == 0
 
     def kill(self) -> None:
         """End the program at once."""
@@ -83,21 +83,21 @@ class Program:
         self.process.wait()
 
 
-class Stage:
+class BotSandbox:
     """A new guild with one bot account. `ann` owns both, and `bob` is a member."""
 
     def __init__(self, server: Server, folder: Path) -> None:
         self.server = server
         self.folder = folder
         self.programs: list[Program] = []
-        self._cables = apart.Cables()
+        self._cables = namespaces.NamespaceBridge()
         self._machine = self._cables.machine()
         self._cables.serve(self._machine, server.port)
-        ann = server.person(f"ann{next(_names)}", PASSWORD)
-        bob = server.person(f"bob{next(_names)}")
+        ann = server.create_user(f"ann{next(_names)}", PASSWORD)
+        bob = server.create_user(f"bob{next(_names)}")
         guild, channel = server.guild("Den", ann.name)
         server.join(guild, bob.name)
-        self.ann, self.bob = Member(ann, guild, channel), Member(bob, guild, channel)
+        self.ann, self.bob = MemberClient(ann, guild, channel), MemberClient(bob, guild, channel)
         self.bot = server.bot(f"bot{next(_names)}", ann.name, guild, ADMINISTRATOR)
         self.bot_id, self.guild_id, self.channel_id = str(self.bot.id), str(guild), str(channel)
 
@@ -178,7 +178,9 @@ class Stage:
             program.kill()
             sys.stdout.write(program.output)
             entries = ENTRY.split(program.output)
-            faults += [each for each in entries if CRASH.search(each) and not EXPECTED.search(each)]
+            faults += [
+                entry for entry in entries if CRASH.search(entry) and not EXPECTED.search(entry)
+            ]
         for client in (self.ann, self.bob, self.bot):
             await client.close()
         self._cables.close()
@@ -188,22 +190,22 @@ class Stage:
 @pytest.fixture(scope="package")
 def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
     """A running server with high rate limits, which leaves slow machines time to answer."""
-    if not apart.is_possible():
+    if not namespaces.can_create_namespaces():
         unsupported("network namespaces")
     running = Server(
         tmp_path_factory.mktemp("examples") / "data",
         HEARTH_INTERACTIONS_ANSWER_SECONDS="15",
         HEARTH_INTERACTIONS_BY_HTTP="true",
-        HEARTH_OUTSIDE_ALLOWED_HOSTS=f"127.0.0.1:{own_port()}",
+        HEARTH_OUTSIDE_ALLOWED_HOSTS=f"127.0.0.1:{reserve_port()}",
     ).start()
     yield running
     assert running.stop() == 0
 
 
 @pytest.fixture
-async def stage(server: Server, tmp_path: Path) -> AsyncIterator[Stage]:
+async def stage(server: Server, tmp_path: Path) -> AsyncIterator[BotSandbox]:
     """A new guild with two connected members. No program may report a fault."""
-    made = Stage(server, tmp_path)
+    made = BotSandbox(server, tmp_path)
     try:
         await made.ann.connect()
         await made.bob.connect()

@@ -8,13 +8,13 @@ from typing import Any
 
 import aiohttp
 
-from tests.harness import Client, Gateway
+from tests.support.harness import Client, Gateway
 
 Json = dict[str, Any]
 
-PATIENCE_S = 90.0
+TIMEOUT_S = 90.0
 """Timeout for a bot's start or answer, in seconds."""
-PAUSE_S = 0.05
+POLL_INTERVAL_S = 0.05
 """Pause between two looks at the events, in seconds."""
 HEARTBEAT_S = 20.0
 COMMAND, COMPONENT, AUTOCOMPLETE, MODAL = 2, 3, 4, 5
@@ -25,12 +25,12 @@ MESSAGE_EVENTS = ("MESSAGE_CREATE", "MESSAGE_UPDATE")
 _nonces = count(1)
 
 
-def parts(holder: Json) -> Iterator[Json]:
+def walk_components(holder: Json) -> Iterator[Json]:
     """Yield all components of a message or modal, nested ones included."""
     single = [holder[key] for key in ("component", "accessory") if key in holder]
     for part in (*holder.get("components", ()), *single):
         yield part
-        yield from parts(part)
+        yield from walk_components(part)
 
 
 def text(message: Json) -> str:
@@ -39,19 +39,19 @@ def text(message: Json) -> str:
     for embed in message.get("embeds", ()):
         found += [embed.get("title"), embed.get("description")]
         found += [f"{field['name']}: {field['value']}" for field in embed.get("fields", ())]
-    found += [part["content"] for part in parts(message) if part["type"] == TEXT_DISPLAY]
+    found += [part["content"] for part in walk_components(message) if part["type"] == TEXT_DISPLAY]
     return "\n".join(filter(None, found))
 
 
 def component(holder: Json, name: str) -> Json:
     """Return the first component with this label, placeholder or custom ID."""
-    for part in parts(holder):
+    for part in walk_components(holder):
         if name in (part.get("label"), part.get("placeholder"), part.get("custom_id")):
             return part
     raise AssertionError(f"no component {name!r} in {holder.get('components')}")
 
 
-def is_private(message: Json) -> bool:
+def is_ephemeral(message: Json) -> bool:
     """Return whether only one member sees a message."""
     return bool(message["flags"] & EPHEMERAL)
 
@@ -64,7 +64,7 @@ class File:
         self.data = data
 
 
-class Member:
+class MemberClient:
     """A connected person in one channel of a guild."""
 
     def __init__(self, client: Client, guild_id: int, channel_id: int) -> None:
@@ -83,7 +83,7 @@ class Member:
     async def connect(self) -> None:
         """Open a new gateway session."""
         await self.close()
-        self._heart = asyncio.create_task(_beat(await self.client.connect()))
+        self._heart = asyncio.create_task(_send_heartbeats(await self.client.connect()))
         self._since = 0
 
     async def close(self) -> None:
@@ -107,17 +107,17 @@ class Member:
         recent = self.client.gateway.dispatches[self._since :]
         return [data for _, name, data in recent if name in names]
 
-    def look_away(self) -> None:
+    def forget_events(self) -> None:
         """Ignore all events so far."""
         assert self.client.gateway is not None
         self._since = len(self.client.gateway.dispatches)
 
     async def notices(self, check: Callable[[Json], object], *names: str) -> Json:
         """Return the first event since the last action that has one of `names` and passes."""
-        deadline = time.monotonic() + PATIENCE_S
+        deadline = time.monotonic() + TIMEOUT_S
         while (found := next(filter(check, self.events(*names)), None)) is None:
             assert time.monotonic() < deadline, f"no such {names} in {self._recent(names)}"
-            await asyncio.sleep(PAUSE_S)
+            await asyncio.sleep(POLL_INTERVAL_S)
         return found
 
     def _recent(self, names: tuple[str, ...]) -> list[object]:
@@ -142,20 +142,20 @@ class Member:
 
     async def command(self, name: str) -> Json:
         """Return a command as the picker shows it, as soon as its bot has registered it."""
-        deadline = time.monotonic() + PATIENCE_S
+        deadline = time.monotonic() + TIMEOUT_S
         while True:
             index = await self.call("GET", f"/guilds/{self.guild_id}/application-command-index")
             for command in index["application_commands"]:
                 if command["name"] == name:
                     return command
             assert time.monotonic() < deadline, f"no command {name} in {index}"
-            await asyncio.sleep(4 * PAUSE_S)
+            await asyncio.sleep(4 * POLL_INTERVAL_S)
 
     # ---- Acting ----
 
     async def say(self, content: str) -> Json:
         """Send a message."""
-        self.look_away()
+        self.forget_events()
         body = {"content": content}
         return await self.call("POST", f"/channels/{self.channel_id}/messages", body)
 
@@ -176,7 +176,7 @@ class Member:
 
     async def apply(self, name: str, target_id: str) -> Json:
         """Run a command from the menu of a person or message; return the answer."""
-        request = _naming(await self.command(name))
+        request = _command_reference(await self.command(name))
         request["data"]["target_id"] = target_id
         return await self._interact(COMMAND, request)
 
@@ -198,7 +198,7 @@ class Member:
         filled: list[Json] = []
         rows = [row for row in modal["components"] if row["type"] != TEXT_DISPLAY]
         for row, entry in zip(rows, entries, strict=True):
-            field = next(parts(row))
+            field = next(walk_components(row))
             value = [await self._upload(entry, files)] if isinstance(entry, File) else entry
             key = "values" if isinstance(value, list) else "value"
             sent = {"type": field["type"], "custom_id": field["custom_id"], key: value}
@@ -214,7 +214,7 @@ class Member:
     async def _invocation(self, line: str, values: Json, focused: str = "") -> Json:
         name, *subcommands = line.split()
         offered = await self.command(name)
-        request = _naming(offered)
+        request = _command_reference(offered)
         files: list[Json] = []
         sent = request["data"]
         known = _options(offered)
@@ -251,9 +251,9 @@ class Member:
         request["session_id"] = self.client.gateway.session_id
         if kind != MODAL:
             self._used = request.get("message_id")
-        deadline = time.monotonic() + PATIENCE_S
+        deadline = time.monotonic() + TIMEOUT_S
         while True:
-            self.look_away()
+            self.forget_events()
             nonce = request["nonce"] = str(next(_nonces))
             await self.call("POST", "/interactions", request)
             outcome = await self.notices(
@@ -283,14 +283,14 @@ class Member:
         return await self.notices(answers, "INTERACTION_MODAL_CREATE", *MESSAGE_EVENTS)
 
 
-async def _beat(gateway: Gateway) -> None:
+async def _send_heartbeats(gateway: Gateway) -> None:
     """Send heartbeats, without which the server ends a session after a minute."""
     while True:
         await asyncio.sleep(HEARTBEAT_S)
         await gateway.send(1, gateway.seq)
 
 
-def _naming(command: Json) -> Json:
+def _command_reference(command: Json) -> Json:
     """Return the part of a request that names a command."""
     data = {key: command[key] for key in ("id", "version", "name", "type")}
     return {"application_id": command["application_id"], "data": data}

@@ -4,14 +4,14 @@ import shutil
 
 import pytest
 
-from tests.conformance.examples.conftest import Stage, installed
+from tests.conformance.examples.conftest import BotSandbox, require_installed
 from tests.conformance.examples.members import text
 
 pytestmark = pytest.mark.slow
 
 
-async def test_the_project_template(stage: Stage) -> None:
-    template = installed("create-discord-bot-1.0.0")
+async def test_the_project_template(stage: BotSandbox) -> None:
+    template = require_installed("create-discord-bot-1.0.0")
     shutil.copytree(template / "src", stage.folder / "src")
     shutil.copy(template / "package.json", stage.folder)
     (stage.folder / "node_modules").symlink_to(template / "node_modules")

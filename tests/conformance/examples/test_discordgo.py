@@ -5,48 +5,52 @@ import signal
 
 import pytest
 
-from tests import pictures
-from tests.conformance.examples.conftest import Program, Stage, installed
-from tests.conformance.examples.members import component, is_private, text
+from tests.conformance.examples.conftest import BotSandbox, Program, require_installed
+from tests.conformance.examples.members import component, is_ephemeral, text
+from tests.support.samples import images
 
 pytestmark = pytest.mark.slow
 EXAMPLES = "discordgo-0.29.0"
 
 
-async def start(stage: Stage, name: str, *words: str) -> Program:
+async def start(stage: BotSandbox, name: str, *words: str) -> Program:
     """Start an example that takes a token and a guild."""
-    program = installed(EXAMPLES) / name
+    program = require_installed(EXAMPLES) / name
     started = stage.start(program, "-token", stage.bot.token, "-guild", stage.guild_id, *words)
     await stage.online()
     return started
 
 
-async def test_pingpong(stage: Stage) -> None:
-    await stage.start(installed(EXAMPLES) / "pingpong", "-t", stage.bot.token).prints("running")
+async def test_pingpong(stage: BotSandbox) -> None:
+    await stage.start(require_installed(EXAMPLES) / "pingpong", "-t", stage.bot.token).prints(
+        "running"
+    )
     await stage.bob.ask("ping", "Pong!")
     await stage.bob.ask("pong", "Ping!")
 
 
-async def test_dm_pingpong(stage: Stage) -> None:
-    await stage.start(installed(EXAMPLES) / "dm_pingpong", "-t", stage.bot.token).prints("running")
+async def test_dm_pingpong(stage: BotSandbox) -> None:
+    await stage.start(require_installed(EXAMPLES) / "dm_pingpong", "-t", stage.bot.token).prints(
+        "running"
+    )
     assert "guild_id" not in await stage.bob.ask("ping", "Pong!")
 
 
-async def test_avatar(stage: Stage) -> None:
-    (stage.folder / "face.png").write_bytes(pictures.still())
+async def test_avatar(stage: BotSandbox) -> None:
+    (stage.folder / "face.png").write_bytes(images.still())
     await stage.start(
-        installed(EXAMPLES) / "avatar", "-t", stage.bot.token, "-f", "face.png"
+        require_installed(EXAMPLES) / "avatar", "-t", stage.bot.token, "-f", "face.png"
     ).ends()
     assert (await stage.bob.call("GET", f"/users/{stage.bot_id}"))["avatar"]
 
 
-async def test_echo(stage: Stage) -> None:
+async def test_echo(stage: BotSandbox) -> None:
     await start(stage, "echo", "-app", stage.bot_id)
     answer = await stage.bob.run("echo", {"message": "Hello", "author": True})
     assert text(answer) == f"**{stage.bob.name}** says: Hello"
 
 
-async def test_slash_commands(stage: Stage) -> None:
+async def test_slash_commands(stage: BotSandbox) -> None:
     program = await start(stage, "slash_commands")
     await program.prints("Press Ctrl+C")
     ann, bob = stage.ann, stage.bob
@@ -67,7 +71,7 @@ async def test_slash_commands(stage: Stage) -> None:
     )
 
     response = await ann.run("responses", {"resp-type": 4})
-    assert is_private(await bob.run("followups"))
+    assert is_ephemeral(await bob.run("followups"))
     followup = await bob.reads("Followup message has been created")
     assert (await ann.reads("how to create and edit responses"))["id"] == response["id"]
     assert (await bob.reads("self-destruct"))["id"] == followup["id"]
@@ -81,7 +85,7 @@ async def test_slash_commands(stage: Stage) -> None:
     assert left.body == []
 
 
-async def test_autocomplete(stage: Stage) -> None:
+async def test_autocomplete(stage: BotSandbox) -> None:
     await start(stage, "autocomplete")
     bob = stage.bob
     typed = {"autocomplete-option": "own"}
@@ -92,7 +96,7 @@ async def test_autocomplete(stage: Stage) -> None:
     assert text(await bob.run("multi-autocomplete", both)) == "Option 1: a\nOption 2: b"
 
 
-async def test_components(stage: Stage) -> None:
+async def test_components(stage: BotSandbox) -> None:
     await start(stage, "components", "-app", stage.bot_id)
     bob = stage.bob
     question = await bob.run("buttons")
@@ -101,7 +105,7 @@ async def test_components(stage: Stage) -> None:
     assert (
         text(await bob.use(await bob.run("selects single"), "select", "go")) == "This is the way."
     )
-    assert is_private(await bob.reads("/selects multi"))
+    assert is_ephemeral(await bob.reads("/selects multi"))
     tags = await bob.use(await bob.run("selects multi"), "stackoverflow_tags", "go", "web")
     assert text(tags).endswith("/go+web")
     await bob.reads("/selects auto-populated")
@@ -110,29 +114,29 @@ async def test_components(stage: Stage) -> None:
     assert f"Your choice was <#{stage.channel_id}>" in text(chosen)
 
 
-async def test_context_menus(stage: Stage) -> None:
+async def test_context_menus(stage: BotSandbox) -> None:
     await start(stage, "context_menus", "-app", stage.bot_id)
     message = await stage.ann.say("open fire")
     for site in ("google", "stackoverflow", "godoc", "discordjs", "discordpy"):
         assert text(await stage.bob.apply(f"{site}-it", message["id"])).endswith("=open+fire")
-    assert is_private(await stage.bob.apply("rickroll-em", stage.ann.id))
+    assert is_ephemeral(await stage.bob.apply("rickroll-em", stage.ann.id))
     await stage.ann.reads("sent you this")
 
 
-async def test_modals(stage: Stage) -> None:
+async def test_modals(stage: BotSandbox) -> None:
     await start(stage, "modals", "-app", stage.bot_id, "-results", stage.channel_id)
     modal = await stage.bob.run("modals-survey")
-    assert is_private(await stage.bob.submit(modal, "They work well", "Nothing"))
+    assert is_ephemeral(await stage.bob.submit(modal, "They work well", "Nothing"))
     await stage.ann.reads("**Opinion**:\nThey work well\n\n**Suggestions**:\nNothing")
 
 
-async def new_channel(stage: Stage, type: int) -> str:
+async def new_channel(stage: BotSandbox, type: int) -> str:
     """Create a channel of this type, and return its ID."""
     wish = {"name": "hall", "type": type}
     return (await stage.ann.call("POST", f"/guilds/{stage.guild_id}/channels", wish))["id"]
 
 
-async def test_auto_moderation(stage: Stage) -> None:
+async def test_auto_moderation(stage: BotSandbox) -> None:
     program = await start(stage, "auto_moderation")
     path, bob = f"/channels/{stage.channel_id}/messages", stage.bob
     assert (await bob.client.post(path, {"content": "locate"})).body["code"] == 200000
@@ -145,20 +149,20 @@ async def test_auto_moderation(stage: Stage) -> None:
     assert member["communication_disabled_until"]
 
 
-async def test_scheduled_events(stage: Stage) -> None:
+async def test_scheduled_events(stage: BotSandbox) -> None:
     program = await start(stage, "scheduled_events", "-voice", await new_channel(stage, 2))
     await program.prints("Created scheduled event", times=2)
     [event] = await stage.bob.call("GET", f"/guilds/{stage.guild_id}/scheduled-events")
     assert (event["entity_type"], event["channel_id"]) == (3, None)
 
 
-async def test_stage_instance(stage: Stage) -> None:
+async def test_stage_instance(stage: BotSandbox) -> None:
     program = await start(stage, "stage_instance", "-stage", await new_channel(stage, 13))
     await program.prints("New amazing topic has been successfully deleted")
 
 
-async def test_threads(stage: Stage) -> None:
-    stage.start(installed(EXAMPLES) / "threads", "-token", stage.bot.token)
+async def test_threads(stage: BotSandbox) -> None:
+    stage.start(require_installed(EXAMPLES) / "threads", "-token", stage.bot.token)
     await stage.online()
     # The example lacks the intent for content, so it reads only messages that mention it.
     asked = await stage.bob.say(f"ping <@{stage.bot_id}>")

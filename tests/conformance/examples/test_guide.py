@@ -6,15 +6,15 @@ import re
 import pytest
 
 from tests.conformance.discord_js.conftest import INSTALLED, JS
-from tests.conformance.examples.conftest import HERE, Stage, installed
-from tests.conformance.examples.members import PATIENCE_S, is_private, text
-from tests.harness import PASSWORD, until_yes
-from tests.requirements import require_program
+from tests.conformance.examples.conftest import HERE, BotSandbox, require_installed
+from tests.conformance.examples.members import TIMEOUT_S, is_ephemeral, text
+from tests.support.harness import PASSWORD, poll_until
+from tests.support.requirements import require_program
 
 BOTS = HERE / "bots"
 
 
-async def order(stage: Stage, *, gateway: bool = True) -> None:
+async def order(stage: BotSandbox, *, gateway: bool = True) -> None:
     """Use the command with its suggestions, then the button, then the modal."""
     if gateway:
         await stage.online()
@@ -27,10 +27,10 @@ async def order(stage: Stage, *, gateway: bool = True) -> None:
     assert modal["title"] == "Delivery"
     receipt = await bob.submit(modal, "Mill Lane")
     assert text(receipt) == "On its way to Mill Lane"
-    assert is_private(receipt)
+    assert is_ephemeral(receipt)
 
 
-async def test_discord_py_with_a_bot_that_a_member_creates_and_adds(stage: Stage) -> None:
+async def test_discord_py_with_a_bot_that_a_member_creates_and_adds(stage: BotSandbox) -> None:
     ann = stage.ann
     stage.bot_id = (await ann.call("POST", "/applications", {"name": "Waiter"}))["id"]
     reset = await ann.call(
@@ -42,45 +42,45 @@ async def test_discord_py_with_a_bot_that_a_member_creates_and_adds(stage: Stage
     await order(stage)
 
 
-async def test_discord_js(stage: Stage) -> None:
+async def test_discord_js(stage: BotSandbox) -> None:
     stage.node(stage.fill(BOTS / "with_discord_js.mjs", {}))
     await order(stage)
 
 
-async def test_hikari(stage: Stage) -> None:
+async def test_hikari(stage: BotSandbox) -> None:
     stage.python("hikari", BOTS / "with_hikari.py")
     await order(stage)
 
 
 @pytest.mark.slow
-async def test_hikari_by_http(stage: Stage) -> None:
+async def test_hikari_by_http(stage: BotSandbox) -> None:
     stage.python("hikari", BOTS / "with_hikari_by_http.py")
     endpoint = {"interactions_endpoint_url": stage.publish(8080)}
 
     async def is_saved() -> bool:
         return (await stage.bot.patch("/applications/@me", endpoint)).status == 200
 
-    await asyncio.wait_for(until_yes(is_saved), PATIENCE_S)
+    await asyncio.wait_for(poll_until(is_saved), TIMEOUT_S)
     await order(stage, gateway=False)
 
 
 @pytest.mark.slow
-async def test_pycord(stage: Stage) -> None:
-    python = installed("py-cord-2.8.0") / "bin" / "python"
+async def test_pycord(stage: BotSandbox) -> None:
+    python = require_installed("py-cord-2.8.0") / "bin" / "python"
     stage.python("Pycord", BOTS / "with_pycord.py", python=python)
     await order(stage)
 
 
 @pytest.mark.slow
-async def test_jda(stage: Stage) -> None:
+async def test_jda(stage: BotSandbox) -> None:
     source = stage.fill(BOTS / "WithJda.java", {"// ADDRESSES": stage.addresses("JDA")})
-    jars = installed("jda-6.4.2") / "*"
+    jars = require_installed("jda-6.4.2") / "*"
     stage.start(require_program("java"), "-XX:TieredStopAtLevel=1", "-cp", jars, source)
     await order(stage)
 
 
 @pytest.mark.skipif(not INSTALLED, reason="discord.js is not installed")
-async def test_the_example_in_the_package_of_discord_js(stage: Stage) -> None:
+async def test_the_example_in_the_package_of_discord_js(stage: BotSandbox) -> None:
     readme = (JS / "node_modules" / "discord.js" / "README.md").read_text()
     values = "const { DISCORD_TOKEN: TOKEN, APPLICATION_ID: CLIENT_ID } = process.env;\n"
     script = stage.folder / "bot.mjs"

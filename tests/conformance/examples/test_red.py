@@ -13,11 +13,11 @@ from pathlib import Path
 
 import pytest
 
-from tests import apart
-from tests.conformance.examples.conftest import HERE, Program, Stage, installed
-from tests.conformance.examples.members import is_private, text
-from tests.harness import Server
-from tests.requirements import unsupported
+from tests.conformance.examples.conftest import HERE, BotSandbox, Program, require_installed
+from tests.conformance.examples.members import is_ephemeral, text
+from tests.support.cluster import namespaces
+from tests.support.harness import Server
+from tests.support.requirements import unsupported
 
 pytestmark = pytest.mark.slow
 DURATION_S = 60 * float(os.environ.get("HEARTH_RED_MINUTES", "60"))
@@ -28,7 +28,7 @@ REST_S = 15.0
 @pytest.fixture
 def server(tmp_path: Path) -> Iterator[Server]:
     """A running server with the normal rate limits, and 3 seconds for an answer."""
-    if not apart.is_possible():
+    if not namespaces.can_create_namespaces():
         unsupported("network namespaces")
     running = Server(tmp_path / "server", scale=1, HEARTH_INTERACTIONS_ANSWER_SECONDS="3").start()
     yield running
@@ -36,12 +36,12 @@ def server(tmp_path: Path) -> Iterator[Server]:
     assert "Traceback" not in running.log.read_text()
 
 
-async def use_everything(stage: Stage, number: int) -> None:
+async def use_everything(stage: BotSandbox, number: int) -> None:
     """Use commands of each kind, Red's menus and its modal, and some of its moderation."""
     ann, bob = stage.ann, stage.bob
     title, words = f"note{number}", f"Words of round {number}"
     saved = await bob.run("note write", {"title": title, "words": words})
-    assert (text(saved), is_private(saved)) == (f"Saved {title}", True)
+    assert (text(saved), is_ephemeral(saved)) == (f"Saved {title}", True)
     assert await bob.suggestions("note show", {"title": "no"}) == [title]
     shown = await bob.run("note show", {"title": title})
     assert text(shown) == words
@@ -49,7 +49,9 @@ async def use_everything(stage: Stage, number: int) -> None:
 
     menu = await bob.run("pages")
     select, buttons = sorted(menu["components"], key=lambda row: len(row["components"]))
-    [forward] = [each for each in buttons["components"] if "▶" in each["emoji"]["name"]]
+    [forward] = [
+        component for component in buttons["components"] if "▶" in component["emoji"]["name"]
+    ]
     assert text(await bob.use(menu, forward["custom_id"])) == "Two"
     assert text(await bob.use(menu, select["components"][0]["custom_id"], "2")) == "Three"
     await bob.use(await bob.run("tidy"), "Yes", wait=False)
@@ -63,9 +65,9 @@ async def use_everything(stage: Stage, number: int) -> None:
     assert member["nick"] == f"Bob {number}"
 
 
-async def start_red(stage: Stage) -> Program:
+async def start_red(stage: BotSandbox) -> Program:
     """Start Red, and load its commands."""
-    programs = installed("red-3.5.24") / "bin"
+    programs = require_installed("red-3.5.24") / "bin"
     instance = "--no-prompt", "--instance-name", "red", "--data-path", stage.folder / "data"
     await stage.start(programs / "redbot-setup", *instance).ends()
     script = stage.folder / "red.py"
@@ -83,13 +85,13 @@ async def start_red(stage: Stage) -> Program:
     return red
 
 
-async def test_red_works(stage: Stage) -> None:
+async def test_red_works(stage: BotSandbox) -> None:
     await start_red(stage)
     await use_everything(stage, 1)
 
 
 @pytest.mark.soak
-async def test_red_works_for_an_hour(stage: Stage) -> None:
+async def test_red_works_for_an_hour(stage: BotSandbox) -> None:
     red = await start_red(stage)
     started = time.monotonic()
     for number in count(1):

@@ -8,11 +8,11 @@ from typing import TypeVar
 import hikari
 import pytest
 
-from tests.conformance.cable import Cable
-from tests.harness import Client, Server
+from tests.conformance.tcp_proxy import TcpProxy
+from tests.support.harness import Client, Server
 
 E = TypeVar("E", bound=hikari.Event)
-PATIENCE_S = 30.0
+TIMEOUT_S = 30.0
 """hikari waits some seconds before it reconnects, each time longer."""
 
 ADMINISTRATOR = 1 << 3
@@ -43,9 +43,9 @@ class Bot:
         self._untold.append(event)
         self._news.set()
 
-    async def told(self, kind: type[E], check: Callable[[E], bool] = lambda _: True) -> E:
+    async def next_event(self, kind: type[E], check: Callable[[E], bool] = lambda _: True) -> E:
         """Return the next new event of this type that passes `check`."""
-        async with asyncio.timeout(PATIENCE_S):
+        async with asyncio.timeout(TIMEOUT_S):
             while True:
                 for index, event in enumerate(self._untold):
                     if isinstance(event, kind) and check(event):
@@ -59,14 +59,16 @@ class Bot:
         return sum(isinstance(event, kind) for event in self.seen)
 
 
-class Den:
+class HikariGuildEnv:
     """A new guild for one test. `ann` owns it, `bob` is a member, and tests add bots."""
 
     def __init__(self, server: Server, url: str) -> None:
         self.server = server
         self.url = url
         self.bots: list[Bot] = []
-        self.ann, self.bob = (server.person(f"{name}{next(_names)}") for name in ("ann", "bob"))
+        self.ann, self.bob = (
+            server.create_user(f"{name}{next(_names)}") for name in ("ann", "bob")
+        )
         self.clients = [self.ann, self.bob]
         self.guild, self.channel = server.guild("Den", self.ann.name)
         server.join(self.guild, self.bob.name)
@@ -79,7 +81,7 @@ class Den:
         bot = Bot(account, self.url)
         self.bots.append(bot)
         await bot.bot.start(check_for_updates=False)
-        await bot.told(hikari.GuildAvailableEvent)
+        await bot.next_event(hikari.GuildAvailableEvent)
         return bot
 
     async def say(self, who: Client, content: str) -> int:
@@ -105,23 +107,23 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
 
 
 @pytest.fixture
-async def den(server: Server) -> AsyncIterator[Den]:
+async def guild_env(server: Server) -> AsyncIterator[HikariGuildEnv]:
     """A new guild."""
-    made = Den(server, server.url)
+    made = HikariGuildEnv(server, server.url)
     yield made
     await made.close()
 
 
 @pytest.fixture
-async def cable(server: Server) -> AsyncIterator[Cable]:
+async def tcp_proxy(server: Server) -> AsyncIterator[TcpProxy]:
     """A cable to the server."""
-    async with Cable(server.port) as laid:
+    async with TcpProxy(server.port) as laid:
         yield laid
 
 
 @pytest.fixture
-async def cabled(server: Server, cable: Cable) -> AsyncIterator[Den]:
+async def proxied_guild(server: Server, tcp_proxy: TcpProxy) -> AsyncIterator[HikariGuildEnv]:
     """A new guild whose bots use the cable. Its people connect directly."""
-    made = Den(server, cable.url)
+    made = HikariGuildEnv(server, tcp_proxy.url)
     yield made
     await made.close()

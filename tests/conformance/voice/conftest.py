@@ -17,10 +17,10 @@ from discord.opus import Encoder
 from nacl.exceptions import CryptoError
 from nacl.secret import Aead
 
-from tests.command import hearth
-from tests.conformance.discord_js.conftest import INSTALLED, JS, Node
-from tests.conformance.discord_py.conftest import Bot, point
-from tests.harness import Client, Held, Server
+from tests.conformance.discord_js.conftest import INSTALLED, JS, NodeProcess
+from tests.conformance.discord_py.conftest import Bot, point_library_at
+from tests.support.cli import hearth
+from tests.support.harness import Client, Server, SocketActivatedServer
 
 VOICE = INSTALLED and (JS / "node_modules/@discordjs/voice").is_dir()
 ADMINISTRATOR = 1 << 3
@@ -59,7 +59,7 @@ class Tone(discord.AudioSource):
         return piece if len(piece) == Encoder.FRAME_SIZE else b""
 
 
-class Ear:
+class AudioRecorder:
     """The packets that a discord.py voice client receives, decrypted with its own key."""
 
     def __init__(self, client: discord.VoiceClient) -> None:
@@ -84,7 +84,7 @@ class Ear:
         return [int(each[len(head) :]) for each in self.heard if each.startswith(head)]
 
 
-JOIN = """
+JOIN_JS = """
   const v = await voice();
   const connection = v.joinVoiceChannel({
     channelId: values.channel, guildId: guild.id,
@@ -104,7 +104,7 @@ JOIN = """
   return networking.state.connectionData.encryptionMode;
 """
 
-PLAY = """
+PLAY_JS = """
   const v = await voice();
   const { Readable } = await import("node:stream");
   const frames = [];
@@ -118,7 +118,7 @@ PLAY = """
   await v.entersState(player, v.AudioPlayerStatus.Idle, 30_000);
 """
 
-HEARD = """
+RECEIVED_JS = """
   const mark = `${values.mark} `;
   return globalThis.heard
     .filter(([user, text]) => user === values.user && text.startsWith(mark))
@@ -133,8 +133,8 @@ class Room:
         self.server = server
         self.ca = ca
         name = f"ann{next(_names)}"
-        server.person(name)
-        made = server.operate("create_guild", {"name": "Den", "owner": name})
+        server.create_user(name)
+        made = server.admin_call("create_guild", {"name": "Den", "owner": name})
         self.guild = int(made["id"])
         channels = {channel["type"]: int(channel["id"]) for channel in made["channels"]}
         self.text, self.channel = channels[0], channels[2]
@@ -142,7 +142,7 @@ class Room:
             server.bot(f"bot{next(_names)}", name, self.guild, ADMINISTRATOR) for _ in range(2)
         ]
         self.bots: list[Bot] = []
-        self.nodes: list[Node] = []
+        self.nodes: list[NodeProcess] = []
 
     @property
     def account(self) -> Client:
@@ -156,7 +156,7 @@ class Room:
         bot = Bot(self.accounts[0], discord.Intents.all(), connector=connector)
         self.bots.append(bot)
         bot.run_on()
-        await bot.told("ready")
+        await bot.next_event("ready")
         return bot
 
     def voice_channel(self, bot: Bot) -> discord.VoiceChannel:
@@ -165,16 +165,16 @@ class Room:
         assert isinstance(channel, discord.VoiceChannel)
         return channel
 
-    async def node(self) -> Node:
+    async def node(self) -> NodeProcess:
         """Log in with discord.js."""
         env = {"NODE_EXTRA_CA_CERTS": str(self.ca)}
-        node = await Node.start(self.server.url, self.account.token, **env)
+        node = await NodeProcess.start(self.server.url, self.account.token, **env)
         self.nodes.append(node)
         await node.do("login")
         await node.event("ready")
         return node
 
-    async def run(self, node: Node, code: str, **values: Any) -> Any:
+    async def run(self, node: NodeProcess, code: str, **values: Any) -> Any:
         """Run JavaScript, and return its value."""
         at = {"guild": str(self.guild), "channel": str(self.text)}
         return await node.do("run", **at, code=code, values=values)
@@ -207,7 +207,7 @@ def secure(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Server, P
     env = {"HEARTH_TLS_CERTIFICATE": made["certificate"], "HEARTH_TLS_KEY": made["key"]}
     # discord.js ends its session if a connection is refused, so the socket stays open during
     # restarts.
-    running = Held(data, **env)
+    running = SocketActivatedServer(data, **env)
     running.start()
     yield running, tls / "ca.pem"
     if running.process is not None:
@@ -221,7 +221,7 @@ async def room(secure: tuple[Server, Path], monkeypatch: pytest.MonkeyPatch) -> 
     server, ca = secure
     if server.process is None:
         server.start()
-    point(monkeypatch, server.url)
+    point_library_at(monkeypatch, server.url)
     made = Room(server, ca)
     yield made
     await made.close()

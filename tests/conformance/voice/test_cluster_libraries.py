@@ -8,14 +8,14 @@ from pathlib import Path
 
 import pytest
 
-from tests.conformance.discord_py.conftest import point
+from tests.conformance.discord_py.conftest import point_library_at
 from tests.conformance.voice.conftest import VOICE, Room
-from tests.conformance.voice.test_voice import open_ways, together
-from tests.harness import Server, own_port
-from tests.nodes import Node
-from tests.outages import Outage, away, show, three_nodes
-from tests.proxies import Proxy, haproxy
-from tests.s3_server import S3Server
+from tests.conformance.voice.test_voice import connect_both, wait_for_audio
+from tests.support.cluster.nodes import Node
+from tests.support.cluster.outages import Outage, log_progress, take_down, three_nodes
+from tests.support.harness import Server, reserve_port
+from tests.support.services.proxies import Proxy, haproxy
+from tests.support.services.s3 import S3Server
 
 pytestmark = [
     pytest.mark.slow,
@@ -25,7 +25,7 @@ pytestmark = [
 
 @pytest.fixture
 def port() -> int:
-    return own_port()
+    return reserve_port()
 
 
 @pytest.fixture
@@ -47,7 +47,7 @@ async def room(
     nodes: list[Node], port: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> AsyncIterator[Room]:
     proxy = Proxy(haproxy, tmp_path, *nodes[:2], port=port)
-    point(monkeypatch, proxy.url)
+    point_library_at(monkeypatch, proxy.url)
     made = Room(nodes[0], Path(proxy.authority))
     made.server = Server(nodes[0].data, port=port)
     made.server.scheme, made.server.host = "https", "localhost"
@@ -61,21 +61,23 @@ async def room(
 async def test_libraries_follow_their_room(
     nodes: list[Node], room: Room, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    bot, client, ear, script = await together(room)
+    bot, client, ear, script = await connect_both(room)
     far, marks = nodes[2], count()
 
     async def talk(*at: Node) -> None:
         async with asyncio.timeout(60):
             while client._connection.endpoint_ip not in [each.host for each in at]:  # noqa: ASYNC110
                 await asyncio.sleep(0.02)
-            await open_ways(room, script, bot, client, ear, f"mark{next(marks)}")
+            await wait_for_audio(room, script, bot, client, ear, f"mark{next(marks)}")
 
     await room.voice_channel(bot).edit(rtc_region="far")
     outages: list[tuple[Node, Outage]] = [(far, "kill"), (far, "freeze")]
-    outages.extend((each, "stop") for each in nodes)
+    outages.extend((node, "stop") for node in nodes)
     for node, outage in outages:
         await talk(far)
         began = time.monotonic()
-        async with away(node, outage):
+        async with take_down(node, outage):
             await talk(*(each for each in nodes if each is not node))
-            show(capsys, f"{outage} {node.data.name}: done after {time.monotonic() - began:.1f} s")
+            log_progress(
+                capsys, f"{outage} {node.data.name}: done after {time.monotonic() - began:.1f} s"
+            )

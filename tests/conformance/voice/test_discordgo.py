@@ -7,8 +7,8 @@ from pathlib import Path
 import discord
 import pytest
 
-from tests.conformance.examples.conftest import installed
-from tests.conformance.voice.conftest import Ear, Room
+from tests.conformance.examples.conftest import require_installed
+from tests.conformance.voice.conftest import AudioRecorder, Room
 from tests.conformance.voice.test_voice import CONNECT_S, until
 
 pytestmark = pytest.mark.slow
@@ -25,8 +25,8 @@ def frames_in(file: Path) -> list[bytes]:
 
 
 async def test_airhorn(room: Room) -> None:
-    folder, bot = installed("discordgo-0.29.0"), await room.python()
-    ear = Ear(await room.voice_channel(bot).connect(timeout=CONNECT_S))
+    folder, bot = require_installed("discordgo-0.29.0"), await room.python()
+    ear = AudioRecorder(await room.voice_channel(bot).connect(timeout=CONNECT_S))
     env = {"HEARTH_URL": room.server.url, "SSL_CERT_FILE": str(room.ca)}
     program = await asyncio.create_subprocess_exec(
         folder / "airhorn", "-t", room.account.token, cwd=folder, env=env, stdout=subprocess.DEVNULL

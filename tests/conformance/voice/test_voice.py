@@ -11,12 +11,20 @@ import aiohttp
 import discord
 import pytest
 
-from hearth.net.gateway.connection import ABSENT_S
-from tests.conformance.discord_js.conftest import Node
+from hearth.net.gateway.connection import OFFLINE_DELAY_S
+from tests.conformance.discord_js.conftest import NodeProcess
 from tests.conformance.discord_py.conftest import Bot
-from tests.conformance.voice.conftest import HEARD, JOIN, PLAY, Ear, Frames, Room, Tone
-from tests.doors.test_workers import connections, owner_of
-from tests.harness import until_yes
+from tests.conformance.voice.conftest import (
+    JOIN_JS,
+    PLAY_JS,
+    RECEIVED_JS,
+    AudioRecorder,
+    Frames,
+    Room,
+    Tone,
+)
+from tests.integration.workers.test_workers import connections, leader_pid
+from tests.support.harness import poll_until
 
 MANY, LEAST = 100, 95
 PATIENCE_S = 30.0
@@ -40,14 +48,19 @@ async def play(client: discord.VoiceClient, source: discord.AudioSource) -> None
     await asyncio.wait_for(done.wait(), 30)
 
 
-async def heard(room: Room, node: Node, bot: Bot, mark: str) -> list[int]:
+async def heard(room: Room, node: NodeProcess, bot: Bot, mark: str) -> list[int]:
     """Return the numbers of discord.py's frames that @discordjs/voice has received."""
     assert bot.user is not None
-    return await room.run(node, HEARD, mark=mark, user=str(bot.user.id))
+    return await room.run(node, RECEIVED_JS, mark=mark, user=str(bot.user.id))
 
 
-async def open_ways(
-    room: Room, node: Node, bot: Bot, client: discord.VoiceClient, ear: Ear, mark: str
+async def wait_for_audio(
+    room: Room,
+    node: NodeProcess,
+    bot: Bot,
+    client: discord.VoiceClient,
+    ear: AudioRecorder,
+    mark: str,
 ) -> None:
     """Play audio until each bot hears the other, because a receiver starts with the
     first packet.
@@ -56,28 +69,28 @@ async def open_ways(
         # After a restart, the library reports a connection until it notices the loss.
         await until(client.is_connected, CONNECT_S)
         await play(client, Frames(mark, 5))
-        await room.run(node, PLAY, mark=mark, many=5)
+        await room.run(node, PLAY_JS, mark=mark, many=5)
         if ear.numbers(mark) and await heard(room, node, bot, mark):
             return
     raise AssertionError("one does not hear the other")
 
 
-async def together(room: Room) -> tuple[Bot, discord.VoiceClient, Ear, Node]:
+async def connect_both(room: Room) -> tuple[Bot, discord.VoiceClient, AudioRecorder, NodeProcess]:
     """Connect both bots to the channel, and wait until each hears the other."""
     bot, node = await room.python(), await room.node()
     client = await room.voice_channel(bot).connect(timeout=CONNECT_S)
     assert client.mode == "aead_xchacha20_poly1305_rtpsize"
-    ear = Ear(client)
-    mode = await room.run(node, JOIN, channel=str(room.channel))
+    ear = AudioRecorder(client)
+    mode = await room.run(node, JOIN_JS, channel=str(room.channel))
     assert mode == "aead_aes256_gcm_rtpsize"
-    await open_ways(room, node, bot, client, ear, "first")
+    await wait_for_audio(room, node, bot, client, ear, "first")
     return bot, client, ear, node
 
 
 async def test_both_bots_hear_every_frame(room: Room) -> None:
-    bot, client, ear, node = await together(room)
+    bot, client, ear, node = await connect_both(room)
     await asyncio.gather(
-        play(client, Frames("python", MANY)), room.run(node, PLAY, mark="node", many=MANY)
+        play(client, Frames("python", MANY)), room.run(node, PLAY_JS, mark="node", many=MANY)
     )
     # On a busy machine a socket can overflow. Otherwise no frame is lost.
     await until(lambda: len(ear.numbers("node")) >= LEAST)
@@ -86,7 +99,7 @@ async def test_both_bots_hear_every_frame(room: Room) -> None:
         return len(await heard(room, node, bot, "python")) >= LEAST
 
     async with asyncio.timeout(PATIENCE_S):
-        await until_yes(arrived)
+        await poll_until(arrived)
     assert ear.bad == 0
     for numbers in (ear.numbers("node"), await heard(room, node, bot, "python")):
         assert len(numbers) >= LEAST
@@ -96,14 +109,14 @@ async def test_both_bots_hear_every_frame(room: Room) -> None:
 async def test_a_tone_is_transmitted_correctly(room: Room) -> None:
     if not discord.opus.is_loaded() and not discord.opus._load_default():
         pytest.skip("libopus is not installed")
-    bot, client, _, node = await together(room)
+    bot, client, _, node = await connect_both(room)
     assert bot.user is not None
     await play(client, Tone(440, 50))
     code = "return globalThis.heard.filter(([u]) => u === values.user).map(([, text]) => text);"
     packets: list[bytes] = []
     async with asyncio.timeout(PATIENCE_S):
         # The last packets can still be on their way.
-        while sum(len(each) > 10 for each in packets) < 45:
+        while sum(len(packet) > 10 for packet in packets) < 45:
             told = await room.run(node, code, user=str(bot.user.id))
             packets = [each.encode("latin1") for each in told]
     decoder = discord.opus.Decoder()
@@ -120,7 +133,7 @@ def crossings_per_s(pcm: bytes) -> float:
 
 
 async def test_a_moved_bot_reconnects_by_itself(room: Room) -> None:
-    bot, client, ear, node = await together(room)
+    bot, client, ear, node = await connect_both(room)
     guild = bot.get_guild(room.guild)
     assert guild is not None
     other = await guild.create_voice_channel("other")
@@ -128,20 +141,20 @@ async def test_a_moved_bot_reconnects_by_itself(room: Room) -> None:
         assert user is not None
         await guild.get_member(user.id).move_to(other)  # type: ignore[union-attr]
     await until(lambda: client.is_connected() and client.channel.id == other.id)
-    await open_ways(room, node, bot, client, ear, "second")
+    await wait_for_audio(room, node, bot, client, ear, "second")
     assert {member.id for member in other.members} == {bot.user.id, room.account.id}  # type: ignore[union-attr]
 
 
 async def test_a_moderator_can_mute_a_bot(room: Room) -> None:
-    bot, _, ear, node = await together(room)
+    bot, _, ear, node = await connect_both(room)
     assert bot.user is not None
     code = "await guild.members.me.voice.setMute(values.on);"
     await room.run(node, code, on=True)
     ear.heard.clear()
-    await room.run(node, PLAY, mark="muted", many=10)
+    await room.run(node, PLAY_JS, mark="muted", many=10)
     await room.run(node, code, on=False)
     for _ in range(10):
-        await room.run(node, PLAY, mark="heard", many=5)
+        await room.run(node, PLAY_JS, mark="heard", many=5)
         if ear.numbers("heard"):
             break
     assert ear.numbers("heard")
@@ -149,7 +162,7 @@ async def test_a_moderator_can_mute_a_bot(room: Room) -> None:
 
 
 async def test_bots_can_leave_the_channel(room: Room) -> None:
-    bot, client, _, node = await together(room)
+    bot, client, _, node = await connect_both(room)
     channel = room.voice_channel(bot)
     await room.run(node, "globalThis.connection.destroy();")
     await until(lambda: [member.id for member in channel.members] == [bot.user.id])  # type: ignore[union-attr]
@@ -165,19 +178,19 @@ async def test_both_bots_reconnect_after_crashes_and_restarts(
     await asyncio.to_thread(server.stop)
     monkeypatch.setitem(server.env, "HEARTH_VOICE_PROCESSES", "1")
     await asyncio.to_thread(server.start)
-    bot, client, ear, node = await together(room)
-    (voice,) = (await asyncio.to_thread(server.operate, "show_stats"))["voice"]
+    bot, client, ear, node = await connect_both(room)
+    (voice,) = (await asyncio.to_thread(server.admin_call, "show_stats"))["voice"]
     os.kill(voice["pid"], signal.SIGKILL)
-    await open_ways(room, node, bot, client, ear, "killed")
+    await wait_for_audio(room, node, bot, client, ear, "killed")
     await asyncio.to_thread(server.stop)
     await asyncio.to_thread(server.start)
-    await bot.told("resumed")
+    await bot.next_event("resumed")
     ready = """
       const v = await voice();
       await v.entersState(globalThis.connection, v.VoiceConnectionStatus.Ready, 40_000);
     """
     await room.run(node, ready)
-    await open_ways(room, node, bot, client, ear, "back")
+    await wait_for_audio(room, node, bot, client, ear, "back")
 
 
 @pytest.fixture
@@ -194,11 +207,11 @@ async def workers(room: Room, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[
 @pytest.mark.slow
 @pytest.mark.timeout(300)
 async def test_bots_go_on_after_a_crash_of_the_owner(workers: Room) -> None:
-    bot, client, ear, node = await together(workers)
+    bot, client, ear, node = await connect_both(workers)
     before = client.token
-    os.kill(owner_of(workers.server), signal.SIGKILL)
+    os.kill(leader_pid(workers.server), signal.SIGKILL)
     await until(lambda: client.token != before)
-    await open_ways(workers, node, bot, client, ear, "killed")
+    await wait_for_audio(workers, node, bot, client, ear, "killed")
 
 
 def _worker_of(room: Room, socket: aiohttp.ClientWebSocketResponse) -> int:
@@ -211,20 +224,20 @@ def _worker_of(room: Room, socket: aiohttp.ClientWebSocketResponse) -> int:
 async def test_bots_stay_in_their_call_after_a_new_log_in(workers: Room) -> None:
     """All workers crash but one. discord.py gives a call up whose voice socket ends too."""
     room = workers
-    bot, client, ear, node = await together(room)
+    bot, client, ear, node = await connect_both(room)
     while _worker_of(room, client.ws.ws) == _worker_of(room, bot.ws.socket):
         await client.disconnect()
         client = await room.voice_channel(bot).connect(timeout=CONNECT_S)
-        ear = Ear(client)
-    spared = owner_of(room.server), _worker_of(room, client.ws.ws)
+        ear = AudioRecorder(client)
+    spared = leader_pid(room.server), _worker_of(room, client.ws.ws)
     for pid in {*connections(room.server)} - {*spared}:
         os.kill(pid, signal.SIGKILL)
-    await bot.told("ready")
+    await bot.next_event("ready")
     # The calls of lost sessions end after this time.
-    await asyncio.sleep(ABSENT_S + 1)
-    await open_ways(room, node, bot, client, ear, "killed")
+    await asyncio.sleep(OFFLINE_DELAY_S + 1)
+    await wait_for_audio(room, node, bot, client, ear, "killed")
     assert len(room.voice_channel(bot).members) == 2
     # The recipe of docs/voice.md.
     await asyncio.wait_for(client.disconnect(force=True), 1)
     client = await room.voice_channel(bot).connect(timeout=CONNECT_S)
-    await open_ways(room, node, bot, client, Ear(client), "again")
+    await wait_for_audio(room, node, bot, client, AudioRecorder(client), "again")

@@ -6,9 +6,9 @@ from pathlib import Path
 _ROOT = str(Path(__file__).parents[3])
 sys.path.append(_ROOT)
 try:
-    from tests import hanging, loopback
+    from tests.support import hang_injection, loopback
 finally:
     sys.path.remove(_ROOT)
 
-loopback.keep()
-hanging.arm()
+loopback.enforce()
+hang_injection.arm()

@@ -1,1 +1,1 @@
-"""Consumers of the message log's journal. Each has its own pace and cursor."""
+"""Background consumers of the message journal. Each has its own cursor."""

@@ -1,38 +1,46 @@
 """Records the message of each attachment, and deletes the files of deleted messages."""
 
-from hearth.actions.messages.attachments import rows_of_message
-from hearth.actions.messages.consumers.follow import follow, messages_at, places_of
-from hearth.actions.messages.consumers.follow import step as follow_step
-from hearth.core.commits import Noun
-from hearth.core.ports.message_log import JournalRow, Kind
-from hearth.world.world import World
+from hearth.actions.messages.consumers.journal import (
+    consume_batch,
+    iter_messages,
+    message_keys,
+    run_consumer,
+)
+from hearth.actions.messages.files.attachments import attachment_rows
+from hearth.core.commits import Entity
+from hearth.core.messages.log import EntryKind, JournalRow
+from hearth.runtime.runtime import Runtime
 
 NAME = "attachments"
 
 
-async def run(world: World) -> None:
+async def run(runtime: Runtime) -> None:
     """Follow the journal until cancelled."""
-    await follow(world, NAME, derive)
+    await run_consumer(runtime, NAME, derive)
 
 
-async def step(world: World) -> int:
+async def step(runtime: Runtime) -> int:
     """Process the next rows of the journal; return their number."""
-    return await follow_step(world, NAME, derive)
+    return await consume_batch(runtime, NAME, derive)
 
 
-async def derive(world: World, rows: list[JournalRow]) -> tuple[list[Noun], list[Noun]]:
+async def derive(runtime: Runtime, rows: list[JournalRow]) -> tuple[list[Entity], list[Entity]]:
     """Return the rows of all files that these messages have now, and the rows to delete."""
-    save: list[Noun] = []
-    has: set[int] = set()
-    touched = places_of(rows, {Kind.CREATE, Kind.UPDATE, Kind.DELETE, Kind.RESTORE})
-    async for messages in messages_at(world, touched):
-        for each in messages:
-            if each.attachments:
-                save += rows_of_message(each.id, each.channel_id, each.author_id, each.attachments)
-                has.update(file.id for file in each.attachments)
-    older = places_of(rows, {Kind.UPDATE, Kind.DELETE, Kind.RESTORE}).keys()
+    save: list[Entity] = []
+    live_ids: set[int] = set()
+    touched = message_keys(
+        rows, {EntryKind.CREATE, EntryKind.UPDATE, EntryKind.DELETE, EntryKind.RESTORE}
+    )
+    async for messages in iter_messages(runtime, touched):
+        for message in messages:
+            if message.attachments:
+                save += attachment_rows(
+                    message.id, message.channel_id, message.author_id, message.attachments
+                )
+                live_ids.update(file.id for file in message.attachments)
+    older = message_keys(rows, {EntryKind.UPDATE, EntryKind.DELETE, EntryKind.RESTORE}).keys()
     if not older:
         return save, []
-    older -= places_of(rows, {Kind.CREATE}).keys()
-    stored = await world.directory.files_of([id for _, id in older])
-    return save, [file for file in stored if file.id not in has]
+    older -= message_keys(rows, {EntryKind.CREATE}).keys()
+    stored = await runtime.metadata.message_files([id for _, id in older])
+    return save, [file for file in stored if file.id not in live_ids]

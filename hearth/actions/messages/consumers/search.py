@@ -13,135 +13,142 @@ from collections.abc import Container, Sequence
 from msgspec import Struct
 from msgspec.structs import replace
 
-from hearth.actions.messages.consumers.follow import (
-    STEP,
-    in_groups,
-    messages_at,
-    next_rows,
-    places_of,
-    rest,
+from hearth.actions.messages.consumers.journal import (
+    ENTRIES_PER_YIELD,
+    iter_chunks,
+    iter_messages,
+    message_keys,
+    read_journal_batch,
+    throttle_since,
 )
-from hearth.actions.messages.reading import all_readable, author_ids, readable
-from hearth.core.models.messages import WRITTEN, Message
-from hearth.core.ports.failures import StorageFull
-from hearth.core.ports.message_log import ADDITIONS, JournalRow, Kind
-from hearth.core.search import Document, Progress, Search, document
-from hearth.world.upkeep import unknown_channels
-from hearth.world.world import World
+from hearth.actions.messages.render import author_ids, decode_messages, try_decode_message
+from hearth.core.messages.log import ADDITIONS, EntryKind, JournalRow
+from hearth.core.messages.models import USER_MESSAGE_TYPES, Message
+from hearth.core.messages.search.index import (
+    IndexProgress,
+    SearchDocument,
+    SearchIndex,
+    build_document,
+)
+from hearth.core.ports.errors import StorageFullError
+from hearth.runtime.maintenance import unknown_channels
+from hearth.runtime.runtime import Runtime
 
 logger = logging.getLogger(__name__)
 
-PAGE = 1_000
+BUILD_PAGE_SIZE = 1_000
 """Messages that are indexed in one step of a build."""
 
-PAUSE_S = 1.0
+BATCH_DELAY_S = 1.0
 """Pause between two rounds, so that new messages are indexed together."""
 
-PIECE = 4
+DOCUMENTS_PER_YIELD = 4
 """Messages that become documents before calls of clients can pass."""
 
-BULK, MOST_BULK = 500, 4_000
+MIN_BULK_SIZE, MAX_BULK_SIZE = 500, 4_000
 """Imported messages that make a bulk on a server in use, and the size at which it is written.
 
 Larger changes write fewer bytes for each message.
 """
 
-BUSY = 200
+BUSY_BULK_SIZE = 200
 """Messages of one round that make a bulk too. Flushes of the index would delay further posts."""
 
-FAILED_S = 5.0
-TIDY_S = 3600.0
+RETRY_DELAY_S = 5.0
+PRUNE_INTERVAL_S = 3600.0
 
-_NEW = Kind.CREATE, Kind.IMPORT
-_CHANGES = ADDITIONS | {Kind.UPDATE, Kind.DELETE, Kind.PIN, Kind.UNPIN}
+_CREATE_KINDS = EntryKind.CREATE, EntryKind.IMPORT
+_INDEXED_KINDS = ADDITIONS | {EntryKind.UPDATE, EntryKind.DELETE, EntryKind.PIN, EntryKind.UNPIN}
 
 
-async def run(world: World) -> None:
+async def run(runtime: Runtime) -> None:
     """Build and follow until cancelled."""
-    search, indexing = world.search, world.indexing
+    search, indexing = runtime.search.index, runtime.search
     if search is None:
         return
-    woken = asyncio.Event()
+    wakeup = asyncio.Event()
 
-    def logged() -> None:
-        woken.set()
-        if indexing.since is None:
-            indexing.since = world.clock.now()
+    def on_write() -> None:
+        wakeup.set()
+        if indexing.behind_since is None:
+            indexing.behind_since = runtime.clock.now()
 
-    world.logged_hooks.append(logged)
-    tidied = -TIDY_S
-    indexing.since = world.clock.now()
+    runtime.after_batch_hooks.append(on_write)
+    pruned_at = -PRUNE_INTERVAL_S
+    indexing.behind_since = runtime.clock.now()
     while True:
-        woken.clear()
-        since = indexing.since
+        wakeup.clear()
+        since = indexing.behind_since
         try:
-            await catch_up(world)
-            if world.clock.now() - tidied >= TIDY_S:
-                await tidy(world)
-                tidied = world.clock.now()
-            await woken.wait()
-            await asyncio.sleep(PAUSE_S)
+            await catch_up(runtime)
+            if runtime.clock.now() - pruned_at >= PRUNE_INTERVAL_S:
+                await prune_deleted_channels(runtime)
+                pruned_at = runtime.clock.now()
+            await wakeup.wait()
+            await asyncio.sleep(BATCH_DELAY_S)
         except asyncio.CancelledError:
             raise
         except Exception as error:
-            indexing.since = since or world.clock.now()
-            if isinstance(error, StorageFull):
+            indexing.behind_since = since or runtime.clock.now()
+            if isinstance(error, StorageFullError):
                 logger.warning("%s consumer=search", error.reason)
             else:
                 logger.exception("failed consumer=search")
-            await asyncio.sleep(FAILED_S)
+            await asyncio.sleep(RETRY_DELAY_S)
 
 
-async def catch_up(world: World) -> None:
+async def catch_up(runtime: Runtime) -> None:
     """Build the index if necessary, and process all rows that the journal has by now."""
-    more, calls = True, world.calls
-    while more:
-        begun = time.monotonic()
-        _, more = await _step(world)
-        if more and (calls.crowded if world.indexing.ready else calls.in_use):
-            await rest(begun)
-    world.indexing.ready = True
+    has_more, calls = True, runtime.load
+    while has_more:
+        started_at = time.monotonic()
+        _, has_more = await _step(runtime)
+        if has_more and (calls.is_saturated if runtime.search.ready else calls.is_busy):
+            await throttle_since(started_at)
+    runtime.search.ready = True
 
 
-async def step(world: World) -> int:
+async def step(runtime: Runtime) -> int:
     """Do the next piece of work; return its size, 0 if all is done."""
-    done, _ = await _step(world)
+    done, _ = await _step(runtime)
     return done
 
 
-async def _step(world: World) -> tuple[int, bool]:
+async def _step(runtime: Runtime) -> tuple[int, bool]:
     """Return how much was done, and whether there is more."""
-    search, indexing = world.search, world.indexing
+    search, indexing = runtime.search.index, runtime.search
     assert search is not None
-    async with indexing.turn:
+    async with indexing.lock:
         progress = await search.progress()
         if not progress.built:
-            indexing.ready = indexing.renewing = progress.renewing
+            indexing.ready = indexing.reindexing = progress.renewing
             if not progress.cursor and not progress.channel_id:
                 # The build reads the log as it is now. Later changes are behind this row.
-                progress = Progress(await _end(world))
-        if await _has_gap(world, progress):
+                progress = IndexProgress(await _last_journal_row(runtime))
+        if await _has_gap(runtime, progress):
             logger.warning("search index is rebuilt reason=journal cursor=%d", progress.cursor)
             await search.clear()
             return 1, True
-        since, indexing.since = indexing.since, None
-        changes = await _next_changes(world, progress.cursor)
+        since, indexing.behind_since = indexing.behind_since, None
+        changes = await _next_changes(runtime, progress.cursor)
         if changes.rows:
             progress, documents = replace(progress, cursor=changes.cursor), changes.documents
-            await search.put([*documents.values()], changes.gone, progress, bulk=changes.bulk)
+            await search.put(
+                [*documents.values()], changes.deleted_ids, progress, bulk=changes.bulk
+            )
         indexing.row = progress.cursor
-        if changes.more and indexing.since is None:
-            indexing.since = since
+        if changes.has_more and indexing.behind_since is None:
+            indexing.behind_since = since
         if progress.built:
-            indexing.renewing = False
-            return changes.rows, changes.more
-        return changes.rows + await _build(world, search, progress), True
+            indexing.reindexing = False
+            return changes.rows, changes.has_more
+        return changes.rows + await _build_next_page(runtime, search, progress), True
 
 
-async def _has_gap(world: World, progress: Progress) -> bool:
+async def _has_gap(runtime: Runtime, progress: IndexProgress) -> bool:
     """Return whether the journal misses rows that the index has not processed."""
     # The last row that was processed must still be there, or the very first one.
-    last = await world.log.journal(max(progress.cursor - 1, 0), 1)
+    last = await runtime.log.journal(max(progress.cursor - 1, 0), 1)
     if progress.cursor:
         return not last or last[0].n != progress.cursor
     return progress.built and bool(last) and last[0].n != 1
@@ -152,143 +159,149 @@ class _Changes(Struct):
 
     cursor: int
     rows: int = 0
-    more: bool = False
+    has_more: bool = False
     bulk: bool = False
-    documents: dict[int, Document] = {}
-    gone: set[int] = set()
+    documents: dict[int, SearchDocument] = {}
+    deleted_ids: set[int] = set()
     """The changed messages that have no document."""
 
 
-async def _next_changes(world: World, after: int) -> _Changes:
+async def _next_changes(runtime: Runtime, after: int) -> _Changes:
     """Return the changes for one step. Rows are dropped early, to spare the garbage collector."""
     changes, imported = _Changes(after), 0
     while True:
-        ready = world.indexing.ready
-        rows, changes.more = await next_rows(world, changes.cursor, lambda _: True, patient=ready)
-        async for some in in_groups(world, rows):
-            await _add(world, changes, some)
-        imported += (new := _imported(rows) if world.calls.in_use else 0)
-        if not (BULK <= imported < MOST_BULK and changes.more and new):
-            is_busy = len(changes.documents) >= BUSY and world.calls.in_use
-            changes.bulk = imported >= BULK or is_busy
+        ready = runtime.search.ready
+        rows, changes.has_more = await read_journal_batch(
+            runtime, changes.cursor, lambda _: True, low_priority=ready
+        )
+        async for chunk in iter_chunks(runtime, rows):
+            await _collect_changes(runtime, changes, chunk)
+        imported += (new := _count_imported(rows) if runtime.load.is_busy else 0)
+        if not (MIN_BULK_SIZE <= imported < MAX_BULK_SIZE and changes.has_more and new):
+            is_busy = len(changes.documents) >= BUSY_BULK_SIZE and runtime.load.is_busy
+            changes.bulk = imported >= MIN_BULK_SIZE or is_busy
             return changes
         rows.clear()
-        await world.calls.share()
+        await runtime.load.yield_if_due()
 
 
-def _imported(rows: list[JournalRow]) -> int:
-    return [entry[0] for row in rows for entry in row.entries].count(Kind.IMPORT)
+def _count_imported(rows: list[JournalRow]) -> int:
+    return [entry[0] for row in rows for entry in row.entries].count(EntryKind.IMPORT)
 
 
-async def _add(world: World, changes: _Changes, rows: list[JournalRow]) -> None:
+async def _collect_changes(runtime: Runtime, changes: _Changes, rows: list[JournalRow]) -> None:
     """Add the effect of the next rows."""
-    touched = places_of(rows, _CHANGES)
+    touched = message_keys(rows, _INDEXED_KINDS)
     # A pin has its own entry, so new messages without one need no lookup.
-    unpinned = places_of(rows, _NEW).keys() - places_of(rows, {Kind.PIN})
+    unpinned = message_keys(rows, _CREATE_KINDS).keys() - message_keys(rows, {EntryKind.PIN})
     may_be_pinned = {id for _, id in touched.keys() - unpinned}
-    found: dict[int, Document] = {}
-    async for messages in messages_at(world, touched, patient=world.indexing.ready):
-        found |= {each.id: each for each in await _documents(world, messages, may_be_pinned)}
+    found: dict[int, SearchDocument] = {}
+    async for messages in iter_messages(runtime, touched, low_priority=runtime.search.ready):
+        found |= {
+            item.id: item for item in await _build_documents(runtime, messages, may_be_pinned)
+        }
     for id in {id for _, id in touched} - found.keys():
-        changes.gone.add(id)
+        changes.deleted_ids.add(id)
         changes.documents.pop(id, None)
     changes.documents |= found
     changes.cursor, changes.rows = rows[-1].n, changes.rows + len(rows)
 
 
-async def _documents(
-    world: World, messages: Sequence[Message], may_be_pinned: Container[int]
-) -> list[Document]:
+async def _build_documents(
+    runtime: Runtime, messages: Sequence[Message], may_be_pinned: Container[int]
+) -> list[SearchDocument]:
     """Return the documents of these messages. System messages have none."""
-    found: list[Document] = []
-    await world.load_users(author_ids(messages))
+    found: list[SearchDocument] = []
+    await runtime.load_users(author_ids(messages))
     for i, message in enumerate(messages):
-        if not world.indexing.ready:  # Nobody can search yet, so do not wait for calls.
-            if i and not i % STEP:
+        if not runtime.search.ready:  # Nobody can search yet, so do not wait for calls.
+            if i and not i % ENTRIES_PER_YIELD:
                 await asyncio.sleep(0)
-        elif i % PIECE == 1:
-            await world.calls.share()
-        if message.type not in WRITTEN:
+        elif i % DOCUMENTS_PER_YIELD == 1:
+            await runtime.load.yield_if_due()
+        if message.type not in USER_MESSAGE_TYPES:
             continue
         channel_id = message.channel_id
-        home = world.known_home_of(channel_id) or await world.home_of(channel_id)
-        if home is None:
+        aggregate_id = runtime.cached_aggregate_id_of(channel_id) or await runtime.aggregate_id_of(
+            channel_id
+        )
+        if aggregate_id is None:
             continue
-        pinned = message.id in may_be_pinned and world.log.pinned(channel_id, message.id)
+        pinned = message.id in may_be_pinned and runtime.log.is_pinned(channel_id, message.id)
         found.append(
-            document(
+            build_document(
                 message,
-                home,
-                _author_type(world, message),
+                aggregate_id,
+                _author_type(runtime, message),
                 pinned=pinned,
-                replied_to=_replied_to(world, message),
+                replied_to=_replied_author_id(runtime, message),
             )
         )
     return found
 
 
-def _author_type(world: World, message: Message) -> str:
+def _author_type(runtime: Runtime, message: Message) -> str:
     if message.by_webhook:
         return "webhook"
-    user = world.known_user(message.author_id)
+    user = runtime.cached_user(message.author_id)
     return "bot" if user is not None and user.bot else "user"
 
 
-def _replied_to(world: World, message: Message) -> int | None:
+def _replied_author_id(runtime: Runtime, message: Message) -> int | None:
     reference = message.reference
     if reference is None or not message.shows_referenced:
         return None
-    other = readable(world.log.get(reference.channel_id, reference.message_id))
+    other = try_decode_message(runtime.log.get(reference.channel_id, reference.message_id))
     return None if other is None else other.author_id
 
 
-async def _build(world: World, search: Search, progress: Progress) -> int:
+async def _build_next_page(runtime: Runtime, search: SearchIndex, progress: IndexProgress) -> int:
     """Index about a page of the log, channel by channel; return its size, at least 1."""
-    channels = [each for each in await world.log.channels() if each >= progress.channel_id]
+    channels = [each for each in await runtime.log.channels() if each >= progress.channel_id]
     if not channels:
-        await search.put((), (), Progress(progress.cursor, built=True))
+        await search.put((), (), IndexProgress(progress.cursor, built=True))
         if total := await search.count():
             logger.info("search index built documents=%d", total)
         return 1
     # Threads are many and small, so one step takes several channels.
-    documents: list[Document] = []
+    documents: list[SearchDocument] = []
     size = 0
     for channel_id in channels:
         after = progress.message_id if channel_id == progress.channel_id else 0
-        records = await world.log.page(channel_id, PAGE, after=after)
-        messages = all_readable(records)
-        pins = frozenset(message_id for _, message_id in await world.log.pins(channel_id))
-        documents += await _documents(world, messages, pins)
-        if len(records) < PAGE:
+        records = await runtime.log.page(channel_id, BUILD_PAGE_SIZE, after=after)
+        messages = decode_messages(records)
+        pins = frozenset(message_id for _, message_id in await runtime.log.pins(channel_id))
+        documents += await _build_documents(runtime, messages, pins)
+        if len(records) < BUILD_PAGE_SIZE:
             progress = replace(progress, channel_id=channel_id + 1, message_id=0)
         else:
-            last = max((each.id for each in messages), default=after)
+            last = max((message.id for message in messages), default=after)
             progress = replace(progress, channel_id=channel_id, message_id=last)
         size += max(len(records), 1)
-        if size >= PAGE:
+        if size >= BUILD_PAGE_SIZE:
             break
     await search.put(documents, (), progress)
     return size
 
 
-async def _end(world: World) -> int:
+async def _last_journal_row(runtime: Runtime) -> int:
     """Return the number of the last journal row."""
     end = 0
-    while rows := await world.log.journal(end, 10_000):
+    while rows := await runtime.log.journal(end, 10_000):
         end = rows[-1].n
     return end
 
 
-async def tidy(world: World) -> int:
+async def prune_deleted_channels(runtime: Runtime) -> int:
     """Remove the messages of deleted channels; return their number."""
-    search, gone = world.search, 0
+    search, deleted = runtime.search.index, 0
     assert search is not None
-    for channel_id in await unknown_channels(world, await search.channels()):
+    for channel_id in await unknown_channels(runtime, await search.channels()):
         while True:
-            async with world.indexing.turn:
-                ids = await search.of_channel(channel_id, PAGE)
+            async with runtime.search.lock:
+                ids = await search.channel_message_ids(channel_id, BUILD_PAGE_SIZE)
                 if not ids:
                     break
                 await search.put((), ids, await search.progress())
-                gone += len(ids)
-    return gone
+                deleted += len(ids)
+    return deleted

@@ -5,51 +5,55 @@ The counters and the cursor are stored in one transaction, so each row of the jo
 
 from msgspec.structs import replace
 
-from hearth.core.models.threads import ThreadCount
-from hearth.core.ports.message_log import JournalRow, Kind
-from hearth.world.world import World
+from hearth.core.messages.log import EntryKind, JournalRow
+from hearth.core.threads.models import ThreadCount
+from hearth.runtime.runtime import Runtime
 
 
-async def counted(world: World, rows: list[JournalRow]) -> list[ThreadCount]:
+async def compute_counts(runtime: Runtime, rows: list[JournalRow]) -> list[ThreadCount]:
     """Return the counters that these rows change."""
     channels = {entry[1] for row in rows for entry in row.entries}
-    asked = {each for each in channels if may_be_thread(world, each)}
-    if not asked:
+    candidates = {channel for channel in channels if may_be_thread(runtime, channel)}
+    if not candidates:
         return []
-    before = {each.thread_id: each for each in await world.directory.thread_counts(asked)}
+    before = {each.thread_id: each for each in await runtime.metadata.thread_counts(candidates)}
     after = dict(before)
     for row in rows if before else ():
         for kind, thread_id, message_id in row.entries:
             if thread_id in after:
-                after[thread_id] = _with(after[thread_id], kind, message_id)
+                after[thread_id] = _apply_entry(after[thread_id], kind, message_id)
     return [each for each in after.values() if each != before[each.thread_id]]
 
 
-def may_be_thread(world: World, channel_id: int) -> bool:
+def may_be_thread(runtime: Runtime, channel_id: int) -> bool:
     """Return whether a channel may be a thread, as far as memory tells."""
-    home = world.homes.get(world.known_home_of(channel_id) or 0)
-    return home is None or home.snapshot is None or channel_id not in home.snapshot.channels
+    aggregate = runtime.aggregates.get(runtime.cached_aggregate_id_of(channel_id) or 0)
+    return (
+        aggregate is None
+        or aggregate.snapshot is None
+        or channel_id not in aggregate.snapshot.channels
+    )
 
 
-def _with(count: ThreadCount, kind: int, message_id: int) -> ThreadCount:
+def _apply_entry(count: ThreadCount, kind: int, message_id: int) -> ThreadCount:
     step = int(message_id != count.starter_id)
-    if kind in (Kind.CREATE, Kind.IMPORT):
+    if kind in (EntryKind.CREATE, EntryKind.IMPORT):
         messages, sent = count.messages + step, count.sent + step
         return replace(count, messages=messages, sent=sent, last_id=max(count.last_id, message_id))
-    if kind == Kind.RESTORE:
+    if kind == EntryKind.RESTORE:
         return replace(count, messages=count.messages + step)
-    if kind == Kind.DELETE:
+    if kind == EntryKind.DELETE:
         return replace(count, messages=max(0, count.messages - step))
     return count
 
 
-async def publish(world: World, counts: list[ThreadCount]) -> None:
+async def publish(runtime: Runtime, counts: list[ThreadCount]) -> None:
     """Put stored counters into the snapshots of every process."""
-    homes: dict[int, list[ThreadCount]] = {}
+    aggregates: dict[int, list[ThreadCount]] = {}
     for count in counts:
-        if (key := await world.home_of(count.thread_id)) is not None:
-            homes.setdefault(key, []).append(count)
-    for key, changed in homes.items():
-        home = await world.home(key)
-        if home.snapshot is not None:
-            world.publish(home, changed)
+        if (key := await runtime.aggregate_id_of(count.thread_id)) is not None:
+            aggregates.setdefault(key, []).append(count)
+    for key, changed in aggregates.items():
+        aggregate = await runtime.load_aggregate(key)
+        if aggregate.snapshot is not None:
+            runtime.publish(aggregate, changed)

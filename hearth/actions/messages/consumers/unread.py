@@ -8,90 +8,99 @@ from contextlib import suppress
 from functools import cache, partial
 
 from hearth.actions.messages.consumers import thread_counts
-from hearth.actions.messages.consumers.follow import keep_taking, messages_at, next_rows, places_of
-from hearth.core.commits import Noun
-from hearth.core.models.mentions import Mention
-from hearth.core.models.messages import WRITTEN, Message, MessageType
-from hearth.core.models.users import ReadState
-from hearth.core.ports.failures import StorageFull
-from hearth.core.ports.message_log import JournalRow, Kind
-from hearth.world.world import World
+from hearth.actions.messages.consumers.journal import (
+    iter_messages,
+    message_keys,
+    read_journal_batch,
+    run_consumer_loop,
+)
+from hearth.core.commits import Entity
+from hearth.core.messages.log import EntryKind, JournalRow
+from hearth.core.messages.mentions import Mention
+from hearth.core.messages.models import USER_MESSAGE_TYPES, Message, MessageType
+from hearth.core.ports.errors import StorageFullError
+from hearth.core.users.models import ReadState
+from hearth.runtime.runtime import Runtime
 
 NAME = "unread"
 
 
-async def run(world: World) -> None:
+async def run(runtime: Runtime) -> None:
     """Follow the journal until cancelled."""
 
-    def note() -> None:
-        world.counting.due = True
+    def mark_due() -> None:
+        runtime.mentions.is_dirty = True
 
-    world.logged_hooks.append(note)
-    await keep_taking(world, NAME, lambda: _in_turn(world))
+    runtime.after_batch_hooks.append(mark_due)
+    await run_consumer_loop(runtime, NAME, lambda: _lock_and_process(runtime))
 
 
-async def catch_up(world: World) -> None:
+async def catch_up(runtime: Runtime) -> None:
     """Count the mentions of the last second, which `run` has not counted yet.
 
     Without this, somebody who logs in right after a mention would not see it. Most of a long
     backlog is left to `run`.
     """
-    counting = world.counting
-    async with counting.turn:
-        if counting.due:
-            counting.due = False
-            await _count(world)
+    state = runtime.mentions
+    async with state.lock:
+        if state.is_dirty:
+            state.is_dirty = False
+            await _process_batch(runtime)
 
 
-async def update_counters(world: World) -> None:
+async def update_thread_counters(runtime: Runtime) -> None:
     """Bring the counters of threads up to date. On a full disk they stay as they are."""
-    with suppress(StorageFull):
-        await catch_up(world)
+    with suppress(StorageFullError):
+        await catch_up(runtime)
 
 
-async def step(world: World) -> int:
+async def step(runtime: Runtime) -> int:
     """Process the next rows of the journal; return their number."""
-    return (await _in_turn(world))[0]
+    return (await _lock_and_process(runtime))[0]
 
 
-async def _in_turn(world: World) -> tuple[int, bool]:
-    async with world.counting.turn:
-        return await _count(world)
+async def _lock_and_process(runtime: Runtime) -> tuple[int, bool]:
+    async with runtime.mentions.lock:
+        return await _process_batch(runtime)
 
 
-async def _count(world: World) -> tuple[int, bool]:
+async def _process_batch(runtime: Runtime) -> tuple[int, bool]:
     """Process rows; return their number and whether there are more. The caller has the turn."""
-    after = await world.directory.cursor(NAME)
-    may_be_thread = cache(partial(thread_counts.may_be_thread, world))
-    rows, more = await next_rows(world, after, may_be_thread, patient=False)
+    after = await runtime.metadata.cursor(NAME)
+    may_be_thread = cache(partial(thread_counts.may_be_thread, runtime))
+    rows, has_more = await read_journal_batch(runtime, after, may_be_thread, low_priority=False)
     if rows:
-        save, delete = await derive(world, rows)
-        await world.calls.share(patient=False)
-        counts = await thread_counts.counted(world, rows)
-        await world.directory.consume(NAME, rows[-1].n, [*save, *counts], delete)
-        await thread_counts.publish(world, counts)
-    return len(rows), more
+        save, delete = await derive(runtime, rows)
+        await runtime.load.yield_if_due(low_priority=False)
+        counts = await thread_counts.compute_counts(runtime, rows)
+        await runtime.metadata.consume(NAME, rows[-1].n, [*save, *counts], delete)
+        await thread_counts.publish(runtime, counts)
+    return len(rows), has_more
 
 
-async def derive(world: World, rows: list[JournalRow]) -> tuple[list[Noun], list[Noun]]:
+async def derive(runtime: Runtime, rows: list[JournalRow]) -> tuple[list[Entity], list[Entity]]:
     """Return new mentions and read states, and the mentions of deleted messages."""
-    save: list[Noun] = []
-    delete: list[Noun] = [
+    save: list[Entity] = []
+    delete: list[Entity] = [
         Mention(channel_id=channel_id, message_id=message_id, target_id=0)
-        for channel_id, message_id in places_of(rows, {Kind.DELETE})
+        for channel_id, message_id in message_keys(rows, {EntryKind.DELETE})
     ]
     read: dict[tuple[int, int], int] = {}
-    async for messages in messages_at(world, places_of(rows, {Kind.CREATE, Kind.RESTORE})):
+    async for messages in iter_messages(
+        runtime, message_keys(rows, {EntryKind.CREATE, EntryKind.RESTORE})
+    ):
         for message in messages:
             channel_id = message.channel_id
-            home = world.known_home_of(channel_id) or await world.home_of(channel_id)
-            if home is not None:
+            aggregate_id = runtime.cached_aggregate_id_of(
+                channel_id
+            ) or await runtime.aggregate_id_of(channel_id)
+            if aggregate_id is not None:
                 if message.via is None and message.type != MessageType.POLL_RESULT:
                     read[message.author_id, channel_id] = message.id
-                save += _mentions(message, home)
-    await world.load_users({user_id for user_id, _ in read})
+                save += _mention_rows(message, aggregate_id)
+    await runtime.load_users({user_id for user_id, _ in read})
     for (user_id, channel_id), message_id in read.items():
-        user = world.known_account(user_id)
+        user = runtime.cached_account(user_id)
         if user is not None and not user.bot:
             save.append(
                 ReadState(user_id=user_id, channel_id=channel_id, last_message_id=message_id)
@@ -99,12 +108,17 @@ async def derive(world: World, rows: list[JournalRow]) -> tuple[list[Noun], list
     return save, delete
 
 
-def _mentions(message: Message, home: int) -> list[Mention]:
-    """Return a mention for each user and role that a message names. `home` stands for everybody."""
+def _mention_rows(message: Message, aggregate_id: int) -> list[Mention]:
+    """Return a mention for each user and role that a message names.
+
+    `aggregate_id` stands for everybody.
+    """
     targets = message.mentions + message.mention_roles
     # Each message in a private channel counts as a mention of everybody in it.
-    if message.mention_everyone or (home == message.channel_id and message.type in WRITTEN):
-        targets += (home,)
+    if message.mention_everyone or (
+        aggregate_id == message.channel_id and message.type in USER_MESSAGE_TYPES
+    ):
+        targets += (aggregate_id,)
     if not targets:
         return []
     return [

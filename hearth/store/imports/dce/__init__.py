@@ -1,1 +1,1 @@
-"""Reads the JSON files of DiscordChatExporter."""
+"""Reads the JSON files of DiscordChatExporter (DCE)."""

@@ -3,18 +3,18 @@
 import re
 from collections.abc import Iterable
 
-from hearth.store.imports.dce.forms import Emoji, Message, User, id_of
+from hearth.store.imports.dce.schema import DceEmoji, DceMessage, DceUser, parse_id
 
 _CODE = re.compile(r"(```.+?```|`[^`\n]+`)", re.DOTALL)
 _RAW = re.compile(r"<(?:@[!&]?|#|a?:\w{1,32}:|t:)[0-9]{1,20}[>:]")
 _SIGN = re.compile(r"https?://\S+|<[@#a:][^\s<>]{1,60}>|:(\w{2,32}):|(?<![\w/&])([@#])")
 _WORD = re.compile(r"[\w-]")
 
-_GONE = "@Unknown", "@deleted-role", "#deleted-channel"
+_DELETED_PLACEHOLDERS = "@Unknown", "@deleted-role", "#deleted-channel"
 """The exporter's words for things whose names it could not find."""
 
 
-class Names:
+class MentionTable:
     """Tokens such as `<#1>` by plain names such as `#rules`. A name with two meanings has none."""
 
     def __init__(self, pairs: Iterable[tuple[str, str | None]] = ()) -> None:
@@ -24,67 +24,77 @@ class Names:
                 self.tokens[name] = token if self.tokens.get(name, token) == token else None
         self._lengths = sorted({len(name) for name in self.tokens if len(name) < 120}, reverse=True)
 
-    def longest(self, text: str, at: int) -> str:
+    def longest_match(self, text: str, offset: int) -> str:
         """Return the longest name that stands at a position as a whole word, or nothing."""
         for length in self._lengths:
-            name = text[at : at + length]
-            if name in self.tokens and not _WORD.match(text, at + len(name)):
+            name = text[offset : offset + length]
+            if name in self.tokens and not _WORD.match(text, offset + len(name)):
                 return name
         return ""
 
 
-def shared_names(roles: dict[int, str], channels: dict[int, str], voice: set[int]) -> Names:
+def build_guild_mentions(
+    roles: dict[int, str], channels: dict[int, str], voice: set[int]
+) -> MentionTable:
     """Return the names of the roles and channels of a community."""
-    pairs: list[tuple[str, str | None]] = [(name, None) for name in _GONE]
+    pairs: list[tuple[str, str | None]] = [(name, None) for name in _DELETED_PLACEHOLDERS]
     pairs += [(f"@{name}", f"<@&{id}>") for id, name in roles.items()]
     pairs += [(f"#{name}", f"<#{id}>") for id, name in channels.items()]
     pairs += [(f"#{channels[id]} [voice]", f"<#{id}>") for id in voice]
-    return Names(each for each in pairs if each[0] not in ("@everyone", "@here"))
+    return MentionTable(pair for pair in pairs if pair[0] not in ("@everyone", "@here"))
 
 
-def emoji_names(emojis: Iterable[Emoji]) -> Names:
+def build_emoji_mentions(emojis: Iterable[DceEmoji]) -> MentionTable:
     """Return the names of custom emojis."""
-    return Names(
+    return MentionTable(
         (f":{each.name}:", f"<{'a' * each.is_animated}:{each.name}:{id}>")
         for each in emojis
-        if (id := id_of(each.id))
+        if (id := parse_id(each.id))
     )
 
 
-def plainness(message: Message) -> int:
+def score_plain_text(message: DceMessage) -> int:
     """Return 1 if a message shows that names replaced IDs, -1 if it has IDs, and else 0."""
     text = message.content or ""
     if "<" in text and _RAW.search(_CODE.sub("", text)):
         return -1
-    if message.mentions and any(f"@{_shown(each)}" in text for each in message.mentions):
+    if message.mentions and any(
+        f"@{_display_name(mention)}" in text for mention in message.mentions
+    ):
         return 1
     if message.inline_emojis:
         return any(f":{each.name}:" in text for each in message.inline_emojis if each.id)
     return 0
 
 
-def restored(text: str, mentions: Iterable[User], shared: Names, emojis: Names) -> tuple[str, int]:
+def restore_mentions(
+    text: str, mentions: Iterable[DceUser], shared: MentionTable, emojis: MentionTable
+) -> tuple[str, int]:
     """Return a text with IDs for all unambiguous names, and the number of names that stay."""
-    people = Names((f"@{_shown(each)}", f"<@{each.id}>") for each in mentions)
-    parts, left = _CODE.split(text), 0
+    users = MentionTable((f"@{_display_name(mention)}", f"<@{mention.id}>") for mention in mentions)
+    parts, unresolved = _CODE.split(text), 0
     for number in range(0, len(parts), 2):
         part, done = parts[number], 0
         pieces: list[str] = []
         for sign in _SIGN.finditer(part):
-            at = sign.start()
-            if at < done or not (sign[1] or sign[2]):
+            offset = sign.start()
+            if offset < done or not (sign[1] or sign[2]):
                 continue
-            tables = (emojis,) if sign[1] else (people, shared)
-            name = sign[0] if sign[1] else max((each.longest(part, at) for each in tables), key=len)
-            tokens = [each.tokens[name] for each in tables if name in each.tokens]
+            tables = (emojis,) if sign[1] else (users, shared)
+            name = (
+                sign[0]
+                if sign[1]
+                else max((table.longest_match(part, offset) for table in tables), key=len)
+            )
+            tokens = [table.tokens[name] for table in tables if name in table.tokens]
             if len(tokens) == 1 and tokens[0]:
-                pieces += part[done:at], tokens[0]
-                done = at + len(name)
+                pieces += part[done:offset], tokens[0]
+                done = offset + len(name)
             elif tokens:
-                left += 1
+                unresolved += 1
         parts[number] = "".join(pieces) + part[done:]
-    return "".join(parts), left
+    return "".join(parts), unresolved
 
 
-def _shown(user: User) -> str:
+def _display_name(user: DceUser) -> str:
     return user.nickname or user.name

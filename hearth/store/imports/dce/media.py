@@ -3,51 +3,53 @@
 import re
 from urllib.parse import unquote
 
-from hearth.store.imports.archive import Archive, folded, spellings
-from hearth.store.imports.entries import Entry
+from hearth.store.imports.archive import ImportArchive, encoding_variants, fold_filename
+from hearth.store.imports.entries import ArchiveEntry
 
-_ADDRESS = re.compile(r"(?i)https?://")
-HASHED = re.compile(r"(?i)-([0-9a-f]{5,16})(\.[^./]*)?$")
+_URL = re.compile(r"(?i)https?://")
+HASHED_SUFFIX = re.compile(r"(?i)-([0-9a-f]{5,16})(\.[^./]*)?$")
 """The end of the names that the exporter gives to files: a part of the address's hash."""
 
 
-def is_address(url: str) -> bool:
+def is_url(url: str) -> bool:
     """Return whether the exporter has left a file on the internet."""
-    return bool(_ADDRESS.match(url))
+    return bool(_URL.match(url))
 
 
-class Media:
+class DceMediaResolver:
     """Turns the paths in JSON files into files of the export."""
 
-    def __init__(self, archive: Archive) -> None:
+    def __init__(self, archive: ImportArchive) -> None:
         self._archive = archive
-        self._by_filename: dict[int, list[Entry]] | None = None
+        self._by_filename: dict[int, list[ArchiveEntry]] | None = None
 
-    def find(self, path: str | None, folder: str) -> Entry | None:
+    def find(self, path: str | None, folder: str) -> ArchiveEntry | None:
         """Return the file that a JSON file in `folder` means, or None. Addresses are no files."""
-        if not path or is_address(path):
+        if not path or is_url(path):
             return None
         for spelling in dict.fromkeys((path, unquote(path))):
             found = self._archive.find(spelling, folder)
-            if found is None and HASHED.search(spelling):
-                found = self._elsewhere(spelling)
+            if found is None and HASHED_SUFFIX.search(spelling):
+                found = self._find_by_filename(spelling)
             if found:
                 return found
         return None
 
-    def _elsewhere(self, path: str) -> Entry | None:
+    def _find_by_filename(self, path: str) -> ArchiveEntry | None:
         """Return the one file with the name of an absolute or outdated path."""
         if self._by_filename is None:
-            by_filename: dict[int, list[Entry]] = {}
+            by_filename: dict[int, list[ArchiveEntry]] = {}
             for entry in self._archive.entries:
-                by_filename.setdefault(hash(folded(entry.filename)), []).append(entry)
+                by_filename.setdefault(hash(fold_filename(entry.filename)), []).append(entry)
             self._by_filename = by_filename
-        for spelling in spellings(path.replace("\\", "/")):
-            parts = folded(spelling).split("/")
+        for spelling in encoding_variants(path.replace("\\", "/")):
+            parts = fold_filename(spelling).split("/")
             found = self._by_filename.get(hash(parts[-1]), [])
             # The short hashes of older exports repeat. Then the folder or the size must decide.
-            ending = "/" + "/".join(parts[-2:])
-            found = [each for each in found if f"/{folded(each.name)}".endswith(ending)] or found
+            suffix = "/" + "/".join(parts[-2:])
+            found = [
+                each for each in found if f"/{fold_filename(each.name)}".endswith(suffix)
+            ] or found
             if len({each.size for each in found}) == 1:
                 return found[0]
         return None

@@ -1,1 +1,1 @@
-"""Reads the export of a Slack workspace."""
+"""Reads a Slack workspace export."""

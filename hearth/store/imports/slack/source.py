@@ -2,19 +2,19 @@
 
 from collections.abc import AsyncIterator, Iterator
 
-from hearth.core.imports.foreign import ForeignMessage, Loss, Survey
-from hearth.core.imports.slack_ids import STARTER
-from hearth.core.ports.imports import FileHost, FileLost, SourceFailed
-from hearth.store.imports.archive import Archive
-from hearth.store.imports.file_source import FileSource, Tally
-from hearth.store.imports.slack.history import History
-from hearth.store.imports.slack.messages import Messages
-from hearth.store.imports.slack.workspace import Workspace
+from hearth.core.imports.foreign import ForeignMessage, ImportLoss, SourceSurvey
+from hearth.core.imports.ports import FileHost, FileUnavailableError, ImportSourceError
+from hearth.core.imports.slack_ids import STARTER_BIT
+from hearth.store.imports.archive import ImportArchive
+from hearth.store.imports.file_source import FileLossTracker, FileSource
+from hearth.store.imports.slack.history import SlackHistory
+from hearth.store.imports.slack.messages import SlackMessageConverter
+from hearth.store.imports.slack.workspace import SlackWorkspace
 
-TRIED_LINKS = 3
+SAMPLED_LINKS = 3
 """Links to files that the survey tries, to learn whether they have expired."""
 
-_DOWNLOAD_S = 0.3
+_ESTIMATED_DOWNLOAD_S = 0.3
 """Expected time for the download of one file."""
 
 _THREAD_STARTER = 21
@@ -23,27 +23,30 @@ _THREAD_STARTER = 21
 class SlackSource(FileSource):
     """The channels of a workspace. Without a `host`, only files within the export come over."""
 
-    def __init__(self, archive: Archive, host: FileHost | None = None) -> None:
+    def __init__(self, archive: ImportArchive, host: FileHost | None = None) -> None:
         super().__init__(archive)
         self._host = host
-        self._parts: tuple[Workspace, History, Messages] | None = None
+        self._parts: tuple[SlackWorkspace, SlackHistory, SlackMessageConverter] | None = None
         self._links: list[str] = []
         self._link_count = 0
 
-    async def survey(self) -> Survey:
+    async def survey(self) -> SourceSurvey:
         """Return what an import would bring, and whether the links to files still work."""
         self._links, self._link_count = [], 0
         survey = await super().survey()
-        survey.waiting_s = self._link_count * _DOWNLOAD_S
-        if self._links and (reason := await self._try_links()):
-            survey.losses.append(Loss(reason=reason, count=self._link_count))
+        survey.waiting_s = self._link_count * _ESTIMATED_DOWNLOAD_S
+        if self._links and (reason := await self._probe_links()):
+            survey.losses.append(ImportLoss(reason=reason, count=self._link_count))
         return survey
 
-    def file(self, url: str, most_bytes: int) -> AsyncIterator[bytes]:
-        """Yield a file of the export, or one from Slack's file host. Raises `FileLost`."""
-        if self._host and self._host.has(url):
-            return self._host.read(url, most_bytes)
-        return super().file(url, most_bytes)
+    def read_file(self, url: str, max_bytes: int) -> AsyncIterator[bytes]:
+        """Yield a file of the export, or one from Slack's file host.
+
+        Raises `FileUnavailableError`.
+        """
+        if self._host and self._host.can_fetch(url):
+            return self._host.read(url, max_bytes)
+        return super().read_file(url, max_bytes)
 
     async def close(self) -> None:
         """Close the export and the connections."""
@@ -52,56 +55,64 @@ class SlackSource(FileSource):
             await self._host.close()
 
     def _can_fetch(self, url: str) -> bool:
-        return self._host is not None and self._host.has(url)
+        return self._host is not None and self._host.can_fetch(url)
 
-    def _index(self) -> Iterator[None]:
-        self._tally = tally = Tally()
-        workspace = Workspace(self._archive, tally, self._can_fetch)
+    def _build_index(self) -> Iterator[None]:
+        self._losses = losses = FileLossTracker()
+        workspace = SlackWorkspace(self._archive, losses, self._can_fetch)
         yield from workspace.read()
-        history = History(self._archive, workspace, tally)
+        history = SlackHistory(self._archive, workspace, losses)
         yield from history.read()
-        for place in history.places.values():
-            if place.thread and place.starter and place.starter.user:
-                place.thread.owner_id = workspace.author(place.starter).id
-        self._parts = workspace, history, Messages(self._archive, workspace, self._can_fetch)
-        self._threads = [place.thread for place in history.places.values() if place.thread]
+        for timeline in history.timelines.values():
+            if timeline.thread and timeline.starter and timeline.starter.user:
+                timeline.thread.owner_id = workspace.get_author(timeline.starter).id
+        self._parts = (
+            workspace,
+            history,
+            SlackMessageConverter(self._archive, workspace, self._can_fetch),
+        )
+        self._threads = [
+            timeline.thread for timeline in history.timelines.values() if timeline.thread
+        ]
         self._members = workspace.members
-        self._guild = workspace.guild()
+        self._guild = workspace.build_guild()
 
-    def _read(self, channel_id: int, after: int, tally: Tally) -> Iterator[ForeignMessage]:
+    def _read_messages(
+        self, channel_id: int, after: int, losses: FileLossTracker
+    ) -> Iterator[ForeignMessage]:
         assert self._parts
         workspace, history, converter = self._parts
-        place = history.places.get(channel_id)
-        if place is None:
+        timeline = history.timelines.get(channel_id)
+        if timeline is None:
             return
-        if place.starter and channel_id | STARTER > after:
-            author = workspace.author(place.starter)
+        if timeline.starter and channel_id | STARTER_BIT > after:
+            author = workspace.get_author(timeline.starter)
             yield ForeignMessage(
-                id=channel_id | STARTER,
+                id=channel_id | STARTER_BIT,
                 author=author,
                 type=_THREAD_STARTER,
-                webhook_id=None if place.starter.user else author.id,
+                webhook_id=None if timeline.starter.user else author.id,
                 synthetic=True,
             )
-        for id, said in history.messages(channel_id, after):
-            if message := converter.convert(id, said, place.conversation, tally):
+        for id, raw in history.messages(channel_id, after):
+            if message := converter.convert(id, raw, timeline.conversation, losses):
                 if "/archives/" in message.content:
                     message.permalinks = list(history.permalinks(message.content))
-                for each in message.attachments:
-                    if each.url and self._can_fetch(each.url):
+                for attachment in message.attachments:
+                    if attachment.url and self._can_fetch(attachment.url):
                         self._link_count += 1
-                        self._links = [*self._links, each.url][-TRIED_LINKS:]
+                        self._links = [*self._links, attachment.url][-SAMPLED_LINKS:]
                 yield message
 
-    async def _try_links(self) -> str | None:
+    async def _probe_links(self) -> str | None:
         """Return the reason why none of the tried links gives a file, or None if one does."""
         for url in self._links:
             try:
-                async for _ in self.file(url, 0):
+                async for _ in self.read_file(url, 0):
                     pass
-            except SourceFailed as failure:
+            except ImportSourceError as failure:
                 return failure.reason
-            except FileLost as lost:
+            except FileUnavailableError as lost:
                 if lost.reason == "download_failed":
                     return "slack_unreachable"
                 if lost.reason != "file_too_large":

@@ -15,19 +15,24 @@ from hearth.core.imports.foreign import (
     ForeignRole,
     ForeignUser,
 )
-from hearth.core.imports.slack_ids import created_id, timeless_id
-from hearth.core.permissions import EVERYONE, P
-from hearth.core.ports.imports import SourceFailed
-from hearth.store.imports.archive import Archive, folded, spellings
-from hearth.store.imports.entries import Entry
-from hearth.store.imports.file_source import Tally
-from hearth.store.imports.json_lists import JsonList
-from hearth.store.imports.slack.forms import Channel, Message, Profile, User
-from hearth.store.imports.slack.markup import Markup
+from hearth.core.imports.ports import ImportSourceError
+from hearth.core.imports.slack_ids import id_from_creation_time, id_from_name
+from hearth.core.permissions import DEFAULT_PERMISSIONS, P
+from hearth.store.imports.archive import ImportArchive, encoding_variants, fold_filename
+from hearth.store.imports.entries import ArchiveEntry
+from hearth.store.imports.file_source import FileLossTracker
+from hearth.store.imports.json_lists import JsonListReader
+from hearth.store.imports.slack.markup import SlackExportMarkup
+from hearth.store.imports.slack.schema import (
+    SlackChannel,
+    SlackExportMessage,
+    SlackProfile,
+    SlackUser,
+)
 
 _TEXT, _CATEGORY = 0, 4
 _ROLE, _MEMBER = 0, 1
-_WRITING = int(
+_WRITE_PERMISSIONS = int(
     P.SEND_MESSAGES
     | P.SEND_MESSAGES_IN_THREADS
     | P.CREATE_PUBLIC_THREADS
@@ -41,28 +46,30 @@ _UPLOADS = "__uploads", "attachments"
 T = TypeVar("T")
 
 
-class Conversation(Struct):
+class SlackConversation(Struct):
     """A channel with the files of its days."""
 
     id: int
-    told: Channel
+    raw: SlackChannel
     private: bool
-    files: list[Entry] = []
+    files: list[ArchiveEntry] = []
 
     @property
     def name(self) -> str:
         """Return the name of the channel."""
-        return self.told.name or self.told.id
+        return self.raw.name or self.raw.id
 
 
-class Workspace:
+class SlackWorkspace:
     """The lists at the top of an export."""
 
-    def __init__(self, archive: Archive, tally: Tally, can_fetch: Callable[[str], bool]) -> None:
-        self._archive, self._tally, self._can_fetch = archive, tally, can_fetch
-        self.people: dict[str, ForeignUser] = {}
+    def __init__(
+        self, archive: ImportArchive, losses: FileLossTracker, can_fetch: Callable[[str], bool]
+    ) -> None:
+        self._archive, self._losses, self._can_fetch = archive, losses, can_fetch
+        self.users: dict[str, ForeignUser] = {}
         self.members: list[ForeignMember] = []
-        self.conversations: list[Conversation] = []
+        self.conversations: list[SlackConversation] = []
         self.channels: dict[str, tuple[int, str]] = {}
         """The new ID and the name of each channel, by its ID on Slack."""
         self._app_names: dict[str, str] = {}
@@ -71,158 +78,176 @@ class Workspace:
 
     def read(self) -> Iterator[None]:
         """Read the lists. Yield after each short step."""
-        for page in self._list(User, "users.json", "org_users.json"):
+        for page in self._read_list(SlackUser, "users.json", "org_users.json"):
             for user in page:
-                self._note_user(user)
+                self._record_user(user)
             yield
-        direct = [each for page in self._list(Channel, "dms.json", "mpims.json") for each in page]
+        dms = [
+            each
+            for page in self._read_list(SlackChannel, "dms.json", "mpims.json")
+            for each in page
+        ]
         # A channel that both lists have is private.
         for name, private in ("groups.json", True), ("channels.json", False):
-            for page in self._list(Channel, name):
+            for page in self._read_list(SlackChannel, name):
                 for each in page:
                     if each.is_im or each.is_mpim or (each.name or "").startswith("mpdm-"):
-                        direct.append(each)
+                        dms.append(each)
                     elif each.id not in self.channels:
-                        id = created_id(each.id, each.created)
+                        id = id_from_creation_time(each.id, each.created)
                         self.channels[each.id] = id, each.name or each.id
                         hidden = private or bool(each.is_private)
-                        self.conversations.append(Conversation(id, each, hidden))
+                        self.conversations.append(SlackConversation(id, each, hidden))
                 yield
-        self._tally.add("direct_messages_left_out", count=len(direct))
+        self._losses.add("direct_messages_left_out", count=len(dms))
         if not self.conversations:
-            raise SourceFailed("export_has_no_channels", self._archive.name)
-        self._find_days(direct)
+            raise ImportSourceError("export_has_no_channels", self._archive.name)
+        self._assign_day_files(dms)
 
-    def person(self, name: str, profile: Profile | None = None) -> ForeignUser:
+    def get_user(self, name: str, profile: SlackProfile | None = None) -> ForeignUser:
         """Return a person. Only their messages describe people of other organisations."""
-        if name not in self.people and (profile or name == "USLACKBOT"):
-            profile = profile or Profile(name="Slackbot")
-            self.people[name] = self._user(name, profile.name, profile, bot=name == "USLACKBOT")
-        return self.people.get(name) or ForeignUser(id=timeless_id(name), username=name.lower())
+        if name not in self.users and (profile or name == "USLACKBOT"):
+            profile = profile or SlackProfile(name="Slackbot")
+            self.users[name] = self._convert_user(
+                name, profile.name, profile, bot=name == "USLACKBOT"
+            )
+        return self.users.get(name) or ForeignUser(id=id_from_name(name), username=name.lower())
 
-    def note_app(self, message: Message) -> None:
+    def record_app(self, message: SlackExportMessage) -> None:
         """Learn the name of an app. In old exports, only the notice of its installation has it."""
         if message.bot_id and message.bot_profile and message.bot_profile.name:
             self._app_names[message.bot_id] = message.bot_profile.name
         elif message.subtype in ("bot_add", "bot_enable", "bot_disable", "bot_remove"):
             self._app_names.update(_SERVICE.findall(message.text or ""))
 
-    def author(self, message: Message) -> ForeignUser:
+    def get_author(self, message: SlackExportMessage) -> ForeignUser:
         """Return the author. An app without a user can have another name in each message."""
         if name := (message.comment and message.comment.user) or message.user:
-            return self.person(name)
-        app, profile = message.bot_id or "app", message.bot_profile or Profile()
+            return self.get_user(name)
+        app, profile = message.bot_id or "app", message.bot_profile or SlackProfile()
         icons = message.icons or profile.icons
         url = icons and (icons.image_72 or icons.image_48)
         return ForeignUser(
-            id=timeless_id(app),
+            id=id_from_name(app),
             username=message.username or profile.name or self._app_names.get(app, "Slack app"),
             bot=True,
             avatar_url=url if url and self._can_fetch(url) else None,
         )
 
-    def markup(self) -> Markup:
+    def create_markup(self) -> SlackExportMarkup:
         """Return a converter for the texts of one message."""
-        return Markup(self.people.get, self.channels)
+        return SlackExportMarkup(self.users.get, self.channels)
 
-    def guild(self) -> ForeignGuild:
+    def build_guild(self) -> ForeignGuild:
         """Return the workspace as a community. Archived channels are in a category of their own."""
-        public = [each.told for each in self.conversations if not each.private]
+        public = [
+            conversation.raw for conversation in self.conversations if not conversation.private
+        ]
         first = min(
-            public or [each.told for each in self.conversations],
+            public or [conversation.raw for conversation in self.conversations],
             key=lambda each: (not each.is_general, each.created or 0),
         )
         team = self._own_team or next(iter(self._teams.most_common(1)), (first.id,))[0]
-        id = created_id(f"workspace {team}", first.created if first.is_general else None)
+        id = id_from_creation_time(f"workspace {team}", first.created if first.is_general else None)
         archive = ForeignChannel(
             id=id + 1, type=_CATEGORY, name="Archived", permission_overwrites=[]
         )
         ordered = sorted(
             self.conversations,
-            key=lambda each: (bool(each.told.is_archived), not each.told.is_general, each.name),
+            key=lambda each: (bool(each.raw.is_archived), not each.raw.is_general, each.name),
         )
-        channels = [self._channel(each, id, archive.id, at) for at, each in enumerate(ordered)]
+        channels = [
+            self._convert_channel(each, id, archive.id, at) for at, each in enumerate(ordered)
+        ]
         return ForeignGuild(
             id=id,
-            name=self._name(),
-            roles=[ForeignRole(id=id, name="@everyone", permissions=int(EVERYONE))],
-            channels=[*[archive] * any(each.parent_id for each in channels), *channels],
+            name=self._workspace_name(),
+            roles=[ForeignRole(id=id, name="@everyone", permissions=int(DEFAULT_PERMISSIONS))],
+            channels=[*[archive] * any(channel.parent_id for channel in channels), *channels],
         )
 
-    def _list(self, form: type[T], *names: str) -> Iterator[list[T]]:
+    def _read_list(self, form: type[T], *names: str) -> Iterator[list[T]]:
         for entry in filter(None, map(self._archive.find, names)):
-            items = JsonList(self._archive.read(entry), form)
+            items = JsonListReader(self._archive.read(entry), form)
             yield from items.pages()
-            self._tally.add_damage(entry, items)
+            self._losses.add_damage(entry, items)
 
-    def _note_user(self, user: User) -> None:
-        if user.id in self.people:
+    def _record_user(self, user: SlackUser) -> None:
+        if user.id in self.users:
             return
-        made = self._user(user.id, user.name, user.profile or Profile(), bot=bool(user.is_bot))
-        self.people[user.id] = made
+        converted = self._convert_user(
+            user.id, user.name, user.profile or SlackProfile(), bot=bool(user.is_bot)
+        )
+        self.users[user.id] = converted
         if user.profile and user.profile.bot_id:
-            self._app_names[user.profile.bot_id] = made.global_name or made.username
+            self._app_names[user.profile.bot_id] = converted.global_name or converted.username
         if not user.deleted:
-            self.members.append(ForeignMember(user=made))
+            self.members.append(ForeignMember(user=converted))
         if user.team_id:
             self._teams[user.team_id] += 1
             if user.is_primary_owner:
                 self._own_team = self._own_team or user.team_id
 
-    def _user(self, id: str, name: str | None, profile: Profile, *, bot: bool) -> ForeignUser:
-        pictures = profile.image_512, profile.image_192, profile.image_72
+    def _convert_user(
+        self, id: str, name: str | None, profile: SlackProfile, *, bot: bool
+    ) -> ForeignUser:
+        images = profile.image_512, profile.image_192, profile.image_72
         return ForeignUser(
-            id=timeless_id(id),
+            id=id_from_name(id),
             username=name or id.lower(),
             global_name=profile.display_name or profile.real_name or None,
             bot=bot,
-            avatar_url=next((url for url in pictures if url and self._can_fetch(url)), None),
+            avatar_url=next((url for url in images if url and self._can_fetch(url)), None),
         )
 
-    def _find_days(self, direct: list[Channel]) -> None:
+    def _assign_day_files(self, dms: list[SlackChannel]) -> None:
         """Give each channel its files. A folder that no list names could be private."""
-        folders: dict[str, list[Entry]] = {}
-        top = f"{self._archive.top}/".lstrip("/")
+        folders: dict[str, list[ArchiveEntry]] = {}
+        top = f"{self._archive.root}/".lstrip("/")
         for entry in self._archive.entries:
             folder = entry.folder.removeprefix(top)
             if _DAY.fullmatch(entry.filename) and set(folder.split("/")).isdisjoint(_UPLOADS):
                 folders.setdefault(folder, []).append(entry)
-        for each in direct:
+        for each in dms:
             folders.pop(each.id, None)
             folders.pop(each.name or each.id, None)
         # Private channels choose first, and exact names go before similar ones.
         for each in self.conversations:
-            each.files = folders.pop(each.name, None) or folders.pop(each.told.id, [])
-        similar = {folded(name): name for name in folders}
+            each.files = folders.pop(each.name, None) or folders.pop(each.raw.id, [])
+        similar = {fold_filename(name): name for name in folders}
         for each in self.conversations:
-            for spelling in () if each.files else spellings(each.name):
-                each.files += folders.pop(similar.get(folded(spelling), "/"), [])
+            for spelling in () if each.files else encoding_variants(each.name):
+                each.files += folders.pop(similar.get(fold_filename(spelling), "/"), [])
         for name in folders:
-            self._tally.add("slack_folder_unknown", name)
+            self._losses.add("slack_folder_unknown", name)
 
-    def _channel(
-        self, conversation: Conversation, guild_id: int, archive_id: int, position: int
+    def _convert_channel(
+        self, conversation: SlackConversation, guild_id: int, archive_id: int, position: int
     ) -> ForeignChannel:
-        told, view = conversation.told, int(P.VIEW_CHANNEL)
-        denied = view * conversation.private | _WRITING * bool(told.is_archived)
+        raw, view = conversation.raw, int(P.VIEW_CHANNEL)
+        denied = view * conversation.private | _WRITE_PERMISSIONS * bool(raw.is_archived)
         overwrites = [ForeignOverwrite(id=guild_id, type=_ROLE, deny=denied)] if denied else []
         if conversation.private:
-            ids = dict.fromkeys(self.person(name).id for name in told.members or ())
+            ids = dict.fromkeys(self.get_user(name).id for name in raw.members or ())
             overwrites += [ForeignOverwrite(id=id, type=_MEMBER, allow=view) for id in ids]
-        texts = (self.markup().plain(each.value) for each in (told.topic, told.purpose) if each)
+        texts = (
+            self.create_markup().to_plain_text(each.value)
+            for each in (raw.topic, raw.purpose)
+            if each
+        )
         return ForeignChannel(
             id=conversation.id,
             type=_TEXT,
             name=conversation.name,
-            parent_id=archive_id if told.is_archived else None,
+            parent_id=archive_id if raw.is_archived else None,
             position=position,
             topic=" · ".join(dict.fromkeys(filter(None, texts))) or None,
             permission_overwrites=overwrites,
         )
 
-    def _name(self) -> str:
+    def _workspace_name(self) -> str:
         """Return the name of the workspace. Only the name of the download has it."""
-        for name in self._archive.name, *self._archive.top.split("/"):
+        for name in self._archive.name, *self._archive.root.split("/"):
             workspace, marked, _ = name.partition(" Slack export")
             if workspace and marked:
                 return workspace

@@ -1,4 +1,4 @@
-// The server converts Slack's texts to the Markdown in these vectors (tests/unit/test_slack_text.py). This checks how it reads.
+// The server converts Slack's texts to the Markdown in these vectors (tests/unit/webhooks/test_slack_text.py). This checks how it reads.
 import { expect, test } from "vitest";
 import vectors from "../../tests/vectors/slack.json" with { type: "json" };
 import { type Node, parse } from "./markdown.ts";

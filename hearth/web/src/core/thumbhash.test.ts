@@ -17,7 +17,7 @@ function average(hash: string, part: (x: number, y: number) => boolean): number[
   return sum.map((each) => each / count);
 }
 
-// hearth/core/thumbhash.py made these hashes.
+// hearth/core/messages/files/thumbhash.py made these hashes.
 test("a wide picture, red beside blue", () => {
   const hash = "GZcCnKA3eaiPiIiFiIyPiPiIiA==";
   expect(read(hash)).toMatchObject({ width: 32, height: 18 });

@@ -1,4 +1,4 @@
-// Reads ThumbHashes: blurred previews of about 25 bytes (evanw.github.io/thumbhash). hearth/core/thumbhash.py writes them.
+// Reads ThumbHashes: blurred previews of about 25 bytes (evanw.github.io/thumbhash). hearth/core/messages/files/thumbhash.py writes them.
 
 /** Longer side of a preview in pixels. */
 const SIDE = 32;

@@ -15,7 +15,7 @@ const backups: Remedy = { words: "backups", page: "backups" };
 const mail: Remedy = { words: "mail", page: "mail" };
 const checks: Remedy = { words: "checks", page: "checks" };
 
-/** By the key of the alert. `tests/unit/test_remedies.py` demands a row for each key of the server. */
+/** By the key of the alert. `tests/unit/console/test_remedies.py` demands a row for each key of the server. */
 const OF_ALERT: Record<string, Remedy[]> = {
   "database": [checks],
   "cassandra": [checks],
@@ -55,7 +55,7 @@ const steps = (guide: Guide["guide"], manual: string): Remedy => ({ words: "guid
 
 /**
  * Findings with other buttons than their check, by the name of their advice. With `replaces`, the button leads to a form
- * that does the same, so the advice is hidden. `tests/unit/test_remedies.py` demands that the server gives each advice.
+ * that does the same, so the advice is hidden. `tests/unit/console/test_remedies.py` demands that the server gives each advice.
  */
 const OF_ADVICE: { advice: string; remedy: Remedy; replaces?: true }[] = [
   { advice: "listen", remedy: steps("listen", "configure.md#listen") },
@@ -64,7 +64,7 @@ const OF_ADVICE: { advice: string; remedy: Remedy; replaces?: true }[] = [
   { advice: "backups", remedy: { words: "setUp", page: "backups" }, replaces: true },
 ];
 
-/** By the check of `hearth doctor`. `tests/unit/test_remedies.py` demands a row for each check. */
+/** By the check of `hearth doctor`. `tests/unit/console/test_remedies.py` demands a row for each check. */
 const OF_CHECK: Record<string, Remedy[]> = {
   alerts: [{ words: "overview", page: "overview" }],
   operators: [{ words: "people", page: "people" }],

@@ -29,7 +29,7 @@ class Workshop(commands.Cog):
     @show.autocomplete("title")
     async def titles(self, interaction: discord.Interaction, typed: str) -> list:
         notes = await self.config.guild(interaction.guild).notes()
-        return [app_commands.Choice(name=each, value=each) for each in notes if typed in each]
+        return [app_commands.Choice(name=note, value=note) for note in notes if typed in note]
 
     @commands.hybrid_command()
     async def pages(self, context: commands.Context) -> None:

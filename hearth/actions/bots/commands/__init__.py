@@ -1,0 +1,1 @@
+"""Slash and context menu commands: registration, permissions and invocation."""

@@ -1,0 +1,175 @@
+"""Operations of people who own applications: create and delete them, and reset their secrets."""
+
+import secrets
+
+from msgspec.structs import replace
+
+from hearth.actions.bots.applications import (
+    ensure_key_pair,
+    serialize_application,
+    with_new_key_pair,
+)
+from hearth.actions.bots.scopes import ApplicationOwnerScope
+from hearth.actions.messages.files.assets import IMAGE_BODY_BYTES
+from hearth.actions.users.auth.login import make_token, reauthenticate
+from hearth.actions.users.auth.registration import require_username_available, save_account
+from hearth.actions.users.auth.revoked_sessions import revocation_rows
+from hearth.actions.users.auth.tickets import require_active_session
+from hearth.core.bots.models import (
+    ApplicationAllowance,
+    ApplicationCreate,
+    ApplicationObject,
+    BotPatch,
+    BotTokenObject,
+    ClientSecretObject,
+)
+from hearth.core.errors import (
+    ACCOUNT_DISABLED,
+    APPLICATIONS_CLOSED,
+    MAX_APPLICATIONS,
+    ApiError,
+    invalid_form,
+)
+from hearth.core.operations import OPERATIONS, SYSTEM, Principal, operation
+from hearth.core.rate_limits import Rate
+from hearth.core.users import usernames
+from hearth.core.users.auth.models import ACTIVE, MyUserPatch, PasswordForm
+from hearth.core.users.models import Application, User, UserObject, hash_client_secret, user_object
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import HumanScope, SystemUserScope
+
+PATH = "/applications/{application_id}"
+
+CREATE_RATE = Rate(20, per=3600)
+"""Rate limit for new applications. Each deleted bot leaves a user without a name behind."""
+
+
+async def create_application_with_bot(
+    runtime: Runtime, owner_id: int, name: str, *, flags: int = 0, by_operator: bool = False
+) -> Application:
+    """Create an application and its bot, which has no token yet. Refuse a name as `username`."""
+    username = usernames.normalize_username(name)
+    problem = usernames.bot_name_problem(username, by_operator=by_operator)
+    if problem is not None:
+        raise invalid_form(problem)
+    await require_username_available(runtime, username)
+    # As in Discord's newer applications, the bot has the application's ID.
+    bot = User(
+        id=runtime.make_id(),
+        username=username,
+        global_name=usernames.bot_display_name(name),
+        bot=True,
+        skeleton=usernames.skeleton(username),
+    )
+    draft = Application(id=bot.id, bot_id=bot.id, owner_id=owner_id, name=name, flags=flags)
+    application = with_new_key_pair(runtime, draft)
+    await save_account(runtime, [bot, application])
+    return application
+
+
+@operation("GET", "/applications")
+async def list_applications(scope: HumanScope) -> list[ApplicationObject]:
+    """Return the applications that the caller owns, the oldest first."""
+    runtime = scope.runtime
+    results: list[ApplicationObject] = []
+    for application in await runtime.metadata.owned_applications(scope.caller.user_id):
+        item = await serialize_application(runtime, await ensure_key_pair(runtime, application))
+        item.has_token = bool(await runtime.metadata.token_hashes([application.bot_id]))
+        item.has_secret = application.secret_hash is not None
+        results.append(item)
+    return results
+
+
+@operation("GET", "/users/@me/application-allowance")
+async def get_application_allowance(scope: HumanScope) -> ApplicationAllowance:
+    """Return whether the caller may create applications, and how many."""
+    settings = scope.runtime.settings
+    allowed = settings.application_creators == "everyone"
+    if settings.application_creators == "operators":
+        account = await scope.runtime.metadata.account(scope.caller.user_id)
+        allowed = account is not None and account.operator
+    return ApplicationAllowance(allowed, settings.applications_per_person)
+
+
+@operation("POST", "/applications", commits=True, status=201, rate=CREATE_RATE)
+async def create_application(scope: HumanScope, body: ApplicationCreate) -> ApplicationObject:
+    """Create an application with a bot of the same name, without privileged intents."""
+    runtime, me = scope.runtime, scope.caller.user_id
+    allowance = await get_application_allowance(scope)
+    if not allowance.allowed:
+        raise ApiError(APPLICATIONS_CLOSED)
+    if len(await runtime.metadata.owned_applications(me)) >= allowance.most:
+        raise ApiError(MAX_APPLICATIONS)
+    await require_active_session(scope)  # The account can have been deleted while this call waited.
+    try:
+        application = await create_application_with_bot(runtime, me, body.name)
+    except ApiError as exc:
+        if "errors" not in exc.extra:
+            raise
+        errors = {"name": exc.extra["errors"]["username"]}
+        raise ApiError(exc.error, {"errors": errors}) from None
+    return await serialize_application(runtime, application)
+
+
+@operation("POST", f"{PATH}/delete")
+async def delete_application(
+    scope: ApplicationOwnerScope, application_id: int, body: PasswordForm
+) -> None:
+    """Delete an application and its bot. The bot's messages stay, without a name."""
+    await reauthenticate(scope, body.password)
+    await dispatch(
+        scope.runtime, OPERATIONS["erase_user"], SYSTEM, {"user_id": scope.application.bot_id}
+    )
+
+
+@operation("PATCH", f"{PATH}/bot", body_bytes=IMAGE_BODY_BYTES)
+async def update_application_bot(
+    scope: ApplicationOwnerScope, application_id: int, body: BotPatch
+) -> UserObject:
+    """Change the username or image of an application's bot."""
+    bot = Principal(kind="bot", user_id=scope.application.bot_id)
+    patch = MyUserPatch(username=body.username, avatar=body.avatar)
+    await dispatch(scope.runtime, OPERATIONS["update_my_user"], bot, {}, patch)
+    return user_object(scope.runtime.user(bot.user_id))
+
+
+@operation("POST", f"{PATH}/bot/reset")
+async def reset_application_token(
+    scope: ApplicationOwnerScope, application_id: int, body: PasswordForm
+) -> BotTokenObject:
+    """Replace all tokens of an application's bot by a new one, and close its connections."""
+    await reauthenticate(scope, body.password)
+    return await rotate_bot_token(scope.runtime, scope.application.bot_id)
+
+
+async def rotate_bot_token(runtime: Runtime, bot_id: int) -> BotTokenObject:
+    """Replace all tokens of a bot by a new one; refuse a bot that is suspended or deleted."""
+    return (
+        await dispatch(runtime, OPERATIONS["replace_tokens"], SYSTEM, {"user_id": bot_id})
+    ).value
+
+
+@operation(name="replace_tokens", commits=True)
+async def replace_tokens(scope: SystemUserScope) -> BotTokenObject:
+    """Replace the tokens of a bot in one commit, under the lock of the bot's aggregate."""
+    runtime, bot_id = scope.runtime, int(scope.params["user_id"])
+    account = await runtime.metadata.account(bot_id)
+    if account is not None and account.disabled != ACTIVE:
+        raise ApiError(ACCOUNT_DISABLED)
+    old = await runtime.metadata.user_tokens(bot_id)
+    text, token = make_token(runtime, bot_id)
+    await runtime.commit(scope.aggregate, [], old, [], [token, *revocation_rows(runtime, old)])
+    return BotTokenObject(text)
+
+
+@operation("POST", f"{PATH}/reset", commits=True)
+async def reset_application_secret(
+    scope: ApplicationOwnerScope, application_id: int, body: PasswordForm
+) -> ClientSecretObject:
+    """Replace the client secret. Tokens that people have granted stay valid."""
+    await reauthenticate(scope, body.password)
+    secret = secrets.token_urlsafe(24)
+    after = replace(scope.application, secret_hash=hash_client_secret(secret))
+    await scope.runtime.commit(scope.aggregate, [after], [], [])
+    return ClientSecretObject(secret)

@@ -1,0 +1,1 @@
+"""Interactions: creation by users, delivery to bots, and their responses."""

@@ -1,0 +1,157 @@
+"""Renders an interaction for its bot (Discord reference, "Interaction object").
+
+Libraries read most of these fields without checking that they exist.
+"""
+
+from typing import Any
+
+from msgspec import UNSET, Raw, Struct
+
+from hearth.actions.messages.render import load_message_users, render_message
+from hearth.core.bots.interactions.message_metadata import InteractionRecord
+from hearth.core.guilds.channels import Channel, channel_object
+from hearth.core.guilds.members import Member, member_object, partial_member_json
+from hearth.core.guilds.models import Snapshot
+from hearth.core.guilds.roles import role_object
+from hearth.core.messages.dms.models import dm_channel_object
+from hearth.core.messages.files.attachments import Attachment
+from hearth.core.messages.models import Message, MessageObject
+from hearth.core.permissions import has_message_access, resolve_permissions
+from hearth.core.serialization import encode
+from hearth.core.threads.models import thread_object
+from hearth.core.users.models import user_json
+from hearth.runtime.scopes import ChannelScope
+
+Json = dict[str, Any]
+
+CONTEXT_GUILD, CONTEXT_BOT_DM = 0, 1
+"""Values of `context`."""
+
+
+class ResolvedData(Struct, kw_only=True):
+    """The things that the `data` of an interaction names by ID."""
+
+    users: list[int] = []
+    roles: list[int] = []
+    channels: list[int] = []
+    files: list[Attachment] = []
+    message: MessageObject | None = None
+
+
+def is_installed(snapshot: Snapshot, application_id: int) -> bool:
+    """Return whether an application is in a guild or in a private channel, and may answer."""
+    if snapshot.is_stranded(application_id):
+        return False
+    return application_id in snapshot.members or application_id in snapshot.integrations
+
+
+def is_blocked_by_cap(scope: ChannelScope, application_id: int) -> bool:
+    """Return whether a bot is capped at a person who has no access to this channel."""
+    snapshot = scope.snapshot
+    sponsor_id = snapshot.sponsors().get(application_id)
+    if sponsor_id is None:
+        return False
+    sponsor = snapshot.members.get(sponsor_id)
+    if sponsor is None:
+        return True
+    bits = resolve_permissions(snapshot, sponsor, scope.channel, scope.runtime.wall_ms())
+    return not has_message_access(snapshot, sponsor, scope.channel, bits)
+
+
+def app_permissions(scope: ChannelScope, application_id: int) -> int:
+    """Return a bot's permissions in the channel. If it is no member, those of @everyone count."""
+    member = scope.snapshot.members.get(application_id) or Member(
+        guild_id=scope.aggregate.id, user_id=application_id, joined_at_ms=0
+    )
+    return resolve_permissions(scope.snapshot, member, scope.channel, scope.runtime.wall_ms())
+
+
+async def serialize_message_for_bot(
+    scope: ChannelScope, message: Message, bot_id: int
+) -> MessageObject:
+    """Return a message that a person hands to a bot: whole, but without the one it replies to."""
+    await load_message_users(scope.runtime, [message])
+    attached = await scope.runtime.log.load_marks(message.channel_id, [message.id], bot_id)
+    payload = render_message(scope, message, None, attached, full_content=True)
+    payload.referenced_message = UNSET
+    return payload
+
+
+def resolved_object(scope: ChannelScope, resolved: ResolvedData) -> Json:
+    """Return the field `resolved`, without the kinds that are not used. The users are loaded."""
+    snapshot, wall_ms = scope.snapshot, scope.runtime.wall_ms()
+    members = {} if snapshot.guild is None else snapshot.members
+    kinds: Json = {
+        "users": {i: user_json(scope.runtime.user(i)) for i in resolved.users},
+        "members": {
+            i: _with_permissions(
+                partial_member_json(member),
+                resolve_permissions(snapshot, member, scope.channel, wall_ms),
+            )
+            for i in resolved.users
+            if (member := members.get(i)) is not None
+        },
+        "roles": {i: role_object(snapshot.roles[i]) for i in resolved.roles if i in snapshot.roles},
+        "channels": {
+            i: _serialize_channel(scope, channel)
+            for i in resolved.channels
+            if (channel := snapshot.channel(i))
+        },
+        "attachments": {
+            each.id: each
+            for each in scope.runtime.sign_attachments(scope.channel.id, resolved.files)
+        },
+        "messages": {} if resolved.message is None else {resolved.message.id: resolved.message},
+    }
+    return {kind: found for kind, found in kinds.items() if found}
+
+
+def interaction_object(
+    scope: ChannelScope, record: InteractionRecord, application_id: int, token: str, locale: str
+) -> Json:
+    """Return an interaction of the caller, without `data` and `message`."""
+    guild, user = scope.snapshot.guild, scope.runtime.user(record.user_id)
+    payload: Json = {
+        "id": str(record.id),
+        "application_id": str(application_id),
+        "type": record.type,
+        "token": token,
+        "version": 1,
+        "channel_id": str(scope.channel.id),
+        "channel": _serialize_channel(scope, scope.channel),
+        "locale": locale,
+        "app_permissions": str(app_permissions(scope, application_id)),
+        "entitlements": [],
+        "entitlement_sku_ids": [],
+        "authorizing_integration_owners": record.integration_owners,
+        "context": CONTEXT_BOT_DM if guild is None else CONTEXT_GUILD,
+        "attachment_size_limit": scope.runtime.settings.media.file_bytes,
+    }
+    if guild is None or scope.member is None:
+        return payload | {"user": user_json(user)}
+    return payload | {
+        "guild_id": str(guild.id),
+        "guild": {
+            "id": str(guild.id),
+            "locale": guild.preferred_locale,
+            "features": guild.features,
+        },
+        "guild_locale": guild.preferred_locale,
+        "member": _with_permissions(member_object(scope.member, user), scope.permissions),
+    }
+
+
+def _serialize_channel(scope: ChannelScope, channel: Channel) -> object:
+    """Return a channel as the bot would see it. In a guild, it has the caller's permissions."""
+    runtime = scope.runtime
+    last_id = runtime.log.last_id(channel.id)
+    if scope.snapshot.guild is None:
+        return dm_channel_object(channel, [runtime.user(scope.caller.user_id)], last_id)
+    thread = scope.snapshot.thread(channel.id)
+    payload = channel_object(channel, last_id) if thread is None else thread_object(thread, last_id)
+    return _with_permissions(payload, scope.permissions_in(channel))
+
+
+def _with_permissions(payload: object, bits: int) -> Raw:
+    """Return an object as JSON with one more key, `permissions`."""
+    return Raw(b'%s,"permissions":"%d"}' % (encode(payload)[:-1], bits))

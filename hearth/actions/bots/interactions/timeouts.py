@@ -1,0 +1,96 @@
+"""Keeps interactions that wait for their bot, and ends those that get no answer in time."""
+
+import asyncio
+
+from hearth.actions.bots.request_log import log_failure
+from hearth.core.bots.interactions.events import InteractionFailure
+from hearth.core.bots.interactions.message_metadata import InteractionType
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.state.interactions import PendingInteraction
+
+MIN_POLL_INTERVAL_S = 0.05
+"""Minimum time between two looks at the deadlines."""
+
+_TYPE_LABELS: dict[int, str] = {
+    InteractionType.COMMAND: "Command",
+    InteractionType.COMPONENT: "Component",
+    InteractionType.AUTOCOMPLETE: "Autocomplete",
+    InteractionType.MODAL: "Modal",
+}
+
+
+def add_pending(runtime: Runtime, pending: PendingInteraction) -> None:
+    """Wait for the answer to an interaction. One task watches all deadlines."""
+    runtime.interactions.pending[pending.interaction.id] = pending
+    if not runtime.interactions.watching:
+        runtime.interactions.watching = True
+        runtime.tasks.start(_watch_deadlines(runtime), name="interaction-deadlines")
+
+
+def remove_pending(runtime: Runtime, pending: PendingInteraction) -> None:
+    """Stop waiting for an interaction, and wake the follow-ups that came early."""
+    del runtime.interactions.pending[pending.interaction.id]
+    pending.done.set()
+
+
+def is_unanswered(runtime: Runtime, pending: PendingInteraction) -> bool:
+    """Return whether an interaction has no answer, and none is on its way."""
+    return pending.interaction.id in runtime.interactions.pending and not pending.responding
+
+
+def fail_interaction(
+    runtime: Runtime, pending: PendingInteraction, reason: str, remedy: str
+) -> None:
+    """End an open interaction. Tell its user, and write the reason into the request log."""
+    interaction = pending.interaction
+    remove_pending(runtime, pending)
+    # The channel's aggregate may be gone, so the event goes to that of the user.
+    offline = pending.offline and not pending.rejected
+    failure = InteractionFailure(interaction.user_id, interaction.id, pending.nonce, offline)
+    runtime.publish(runtime.user_aggregate(interaction.user_id), events=[failure])
+    subject = describe_interaction(pending)
+    log_failure(
+        runtime, interaction.application_id, "interaction", subject, reason=reason, remedy=remedy
+    )
+
+
+def describe_interaction(pending: PendingInteraction) -> str:
+    """Return the name of an interaction in the request log."""
+    info = pending.interaction.info
+    return f"{_TYPE_LABELS[info.type]} {info.name or pending.custom_id}".strip()
+
+
+def fail_overdue(runtime: Runtime) -> None:
+    """End all open interactions whose time is over."""
+    now = runtime.clock.now()
+    for pending in list(runtime.interactions.pending.values()):
+        if pending.deadline > now:
+            break
+        if not pending.responding:
+            fail_interaction(runtime, pending, *_explain_timeout(runtime, pending))
+
+
+def _explain_timeout(runtime: Runtime, pending: PendingInteraction) -> tuple[str, str]:
+    """Return the reason and the remedy for the request log."""
+    if pending.rejected:
+        return (
+            "The bot answered, but its answer was refused.",
+            "Correct the error that this log shows for the request to `/callback`.",
+        )
+    reason = f"The bot did not answer within {runtime.settings.answer_s} seconds."
+    if pending.offline:
+        return reason, "The bot appeared offline. Check that it runs and connects to this server."
+    return reason, (
+        "Check that the bot runs, and that its code handles this interaction."
+        " If its work takes longer, defer the answer first."
+    )
+
+
+async def _watch_deadlines(runtime: Runtime) -> None:
+    try:
+        while pending := runtime.interactions.pending:
+            oldest = next(iter(pending.values()))
+            await asyncio.sleep(max(oldest.deadline - runtime.clock.now(), MIN_POLL_INTERVAL_S))
+            fail_overdue(runtime)
+    finally:
+        runtime.interactions.watching = False

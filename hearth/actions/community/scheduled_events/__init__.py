@@ -1,0 +1,1 @@
+"""Operations on scheduled events, and the job that starts and ends them."""

@@ -1,0 +1,195 @@
+"""The people who attend a scheduled event, or single occurrences of its series."""
+
+from itertools import islice
+
+from msgspec.structs import replace
+
+from hearth.actions.community.scheduled_events.manage import EVENT_PATH
+from hearth.actions.voice.scheduled_events import load_event
+from hearth.core.community.scheduled_events.events import AttendeeAdd, AttendeeRemove
+from hearth.core.community.scheduled_events.forms import (
+    MAX_EVENT_TIME_MS,
+    AttendancePut,
+    AttendeesQuery,
+    CountsQuery,
+)
+from hearth.core.community.scheduled_events.models import Attendance, ScheduledEvent
+from hearth.core.community.scheduled_events.objects import (
+    AttendanceObject,
+    AttendeeCountsObject,
+    OccurrenceObject,
+    attendance_object,
+    optional_timestamp,
+)
+from hearth.core.community.scheduled_events.recurrence import is_occurrence, iter_occurrences
+from hearth.core.errors import (
+    EVENT_FINISHED,
+    UNKNOWN_SCHEDULED_EVENT,
+    USERS_ONLY,
+    ApiError,
+    invalid_form,
+)
+from hearth.core.guilds.members import member_object
+from hearth.core.ids import created_ms
+from hearth.core.operations import operation
+from hearth.core.rate_limits import Rate
+from hearth.core.serialization import timestamp
+from hearth.core.users.models import user_json
+from hearth.runtime.scopes import GuildScope
+
+MAX_LISTED_OCCURRENCES = 10
+"""Coming occurrences that are listed, and that people can answer one by one."""
+
+OCCURRENCE_PATH = EVENT_PATH + "/{guild_scheduled_event_exception_id}"
+_RSVP_RATE = Rate(20, per=20)
+
+
+@operation("GET", EVENT_PATH + "/users", anywhere=True)
+async def list_guild_scheduled_event_users(
+    scope: GuildScope, query: AttendeesQuery
+) -> list[AttendanceObject]:
+    """Return the people who attend an event, in order of their IDs."""
+    return await _list_attendees(scope, await load_event(scope), 0, query)
+
+
+@operation("GET", OCCURRENCE_PATH + "/users")
+async def list_guild_scheduled_event_exception_users(
+    scope: GuildScope, guild_scheduled_event_exception_id: int, query: AttendeesQuery
+) -> list[AttendanceObject]:
+    """Return the people who attend one occurrence, by their own answer or with its series."""
+    event, occurrence_id = await load_event(scope), guild_scheduled_event_exception_id
+    original_ms = created_ms(occurrence_id)
+    if original_ms >= MAX_EVENT_TIME_MS or not is_occurrence(event, original_ms):
+        raise ApiError(UNKNOWN_SCHEDULED_EVENT)
+    return await _list_attendees(scope, event, occurrence_id, query)
+
+
+@operation("GET", EVENT_PATH + "/users/counts")
+async def count_guild_scheduled_event_users(
+    scope: GuildScope, query: CountsQuery
+) -> AttendeeCountsObject:
+    """Return the number of people who attend an event, and each of up to ten occurrences."""
+    event, count = await load_event(scope), scope.runtime.metadata.attendee_count
+    return AttendeeCountsObject(
+        guild_scheduled_event_count=await count(event.id, 0),
+        guild_scheduled_event_exception_counts={
+            str(id): await count(event.id, id) for id in query.guild_scheduled_event_exception_ids
+        },
+    )
+
+
+@operation("GET", EVENT_PATH + "/occurrences")
+async def list_scheduled_event_occurrences(scope: GuildScope) -> list[OccurrenceObject]:
+    """Return the next ten dates of an event, with their exceptions and the caller's answers."""
+    event = await load_event(scope)
+    own = await _load_my_attendances(scope, event)
+    return [
+        OccurrenceObject(
+            event_exception_id=str(occurrence.id),
+            original_scheduled_start_time=timestamp(occurrence.original_ms),
+            scheduled_start_time=timestamp(occurrence.start_ms),
+            scheduled_end_time=optional_timestamp(occurrence.end_ms),
+            is_canceled=occurrence.is_canceled,
+            has_exception=any(other.id == occurrence.id for other in event.exceptions),
+            attends=own[occurrence.id].attends if occurrence.id in own else 0 in own,
+        )
+        for occurrence in islice(
+            iter_occurrences(event), MAX_LISTED_OCCURRENCES if event.is_open else 0
+        )
+    ]
+
+
+@operation("PUT", EVENT_PATH + "/users/@me", commits=True, rate=_RSVP_RATE)
+async def attend_scheduled_event(scope: GuildScope) -> AttendanceObject:
+    """Attend an event, or all occurrences of a series. The caller is reminded of each."""
+    event = await _require_open_event(scope)
+    attendance = Attendance(
+        event_id=event.id, user_id=scope.caller.user_id, guild_id=event.guild_id
+    )
+    own = await _load_my_attendances(scope, event)
+    if 0 not in own:
+        events = [AttendeeAdd(event.channel_id or 0, attendance)]
+        await scope.commit(delete=[*own.values()], store_only=[attendance], events=events)
+    return attendance_object(attendance)
+
+
+@operation("DELETE", EVENT_PATH + "/users/@me", commits=True, rate=_RSVP_RATE)
+async def leave_scheduled_event(scope: GuildScope) -> None:
+    """Take back all answers of the caller to an event."""
+    event = await load_event(scope)
+    own = await _load_my_attendances(scope, event)
+    if own:
+        events = [
+            AttendeeRemove(event.channel_id or 0, replace(attendance, attends=False))
+            for attendance in own.values()
+            if attendance.attends
+        ]
+        await scope.commit(delete=[*own.values()], events=events)
+
+
+@operation("PUT", OCCURRENCE_PATH + "/users/@me", commits=True, rate=_RSVP_RATE)
+async def answer_scheduled_event_occurrence(
+    scope: GuildScope, guild_scheduled_event_exception_id: int, body: AttendancePut
+) -> AttendanceObject:
+    """Attend one of the next ten occurrences of a series, or stay away from it."""
+    event, occurrence_id = await _require_open_event(scope), guild_scheduled_event_exception_id
+    upcoming_ids = {
+        occurrence.id for occurrence in islice(iter_occurrences(event), MAX_LISTED_OCCURRENCES)
+    }
+    if event.rule is None or occurrence_id not in upcoming_ids:
+        text = "Must be one of the next ten occurrences of a series."
+        raise invalid_form((("guild_scheduled_event_exception_id",), "BASE_TYPE_CHOICES", text))
+    attendance = Attendance(
+        event_id=event.id,
+        occurrence_id=occurrence_id,
+        user_id=scope.caller.user_id,
+        guild_id=event.guild_id,
+        attends=bool(body.response),
+    )
+    own = await _load_my_attendances(scope, event)
+    if attendance.attends != (own[occurrence_id].attends if occurrence_id in own else 0 in own):
+        gateway_event = (AttendeeAdd if attendance.attends else AttendeeRemove)(
+            event.channel_id or 0, attendance
+        )
+        if attendance.attends == (0 in own):
+            await scope.commit(delete=[attendance], events=[gateway_event])
+        else:
+            await scope.commit(store_only=[attendance], events=[gateway_event])
+    return attendance_object(attendance)
+
+
+async def _require_open_event(scope: GuildScope) -> ScheduledEvent:
+    if scope.member is None or scope.caller.kind != "user":
+        raise ApiError(USERS_ONLY)
+    event = await load_event(scope)
+    if not event.is_open:
+        raise ApiError(EVENT_FINISHED)
+    return event
+
+
+async def _load_my_attendances(scope: GuildScope, event: ScheduledEvent) -> dict[int, Attendance]:
+    """Return the caller's answers to an event by occurrence; 0 stands for the series."""
+    attendances = await scope.runtime.metadata.member_attendances(
+        event.guild_id, scope.caller.user_id
+    )
+    return {
+        attendance.occurrence_id: attendance
+        for attendance in attendances
+        if attendance.event_id == event.id
+    }
+
+
+async def _list_attendees(
+    scope: GuildScope, event: ScheduledEvent, occurrence_id: int, query: AttendeesQuery
+) -> list[AttendanceObject]:
+    attendances = await scope.runtime.metadata.attendees(
+        event.id, occurrence_id, query.limit, before=query.before, after=query.after
+    )
+    found: list[AttendanceObject] = []
+    for attendance in attendances:
+        rendered, user = attendance_object(attendance), scope.aggregate.user(attendance.user_id)
+        rendered.user = user_json(user)
+        if query.with_member and (member := scope.snapshot.members.get(user.id)):
+            rendered.member = member_object(member, user)
+        found.append(rendered)
+    return found

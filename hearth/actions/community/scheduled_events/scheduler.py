@@ -1,0 +1,142 @@
+"""Starts and ends scheduled events when their time has come, and reminds the people who attend."""
+
+import asyncio
+import logging
+
+from msgspec.structs import replace
+
+from hearth.actions.community.scheduled_events.manage import event_rows
+from hearth.actions.voice.scheduled_events import commit_event
+from hearth.core.community.scheduled_events.events import EventReminder
+from hearth.core.community.scheduled_events.lifecycle import is_reminder_due, next_event_state
+from hearth.core.community.scheduled_events.models import ACTIVE, ScheduledEvent
+from hearth.core.community.scheduled_events.recurrence import current_occurrence
+from hearth.core.errors import ApiError
+from hearth.core.i18n.negotiation import get_translations
+from hearth.core.i18n.texts import pluralize
+from hearth.core.notifications.models import RecipientSettings
+from hearth.core.notifications.push.ports import Notification
+from hearth.core.notifications.rules import quiet_until
+from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.permissions import P, resolve_permissions
+from hearth.core.ports.errors import StorageFullError
+from hearth.core.voice.events import StageInstanceDelete
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import GuildScope
+
+logger = logging.getLogger(__name__)
+
+POLL_INTERVAL_S = 5.0
+"""Seconds between two searches for events that are due."""
+
+REMINDER_BATCH_SIZE = 200
+"""Attendees who are reminded in one step."""
+
+_DEFAULT_PREFERENCES = RecipientSettings()
+
+
+async def run_event_scheduler(runtime: Runtime) -> None:
+    """Keep the events of all guilds on time until cancelled."""
+    while True:
+        await asyncio.sleep(POLL_INTERVAL_S)
+        try:
+            await advance_events(runtime)
+        except StorageFullError as error:
+            logger.warning("%s, scheduled events wait", error.reason)
+        except Exception:
+            logger.exception("scheduled events wait")
+
+
+async def advance_events(runtime: Runtime) -> None:
+    """Take the next step of each event that is due. One that fails delays no other."""
+    for event in await runtime.metadata.due_events(runtime.wall_ms()):
+        params = {"guild_id": event.guild_id, "event_id": event.id}
+        try:
+            await dispatch(runtime, OPERATIONS["advance_event"], SYSTEM, params)
+        except ApiError as exc:
+            logger.warning("scheduled event waits id=%d reason=%s", event.id, exc.error.text)
+        except Exception:
+            logger.exception("scheduled event failed id=%d", event.id)
+
+
+@operation(name="advance_event", commits=True)
+async def advance_event(scope: GuildScope, event_id: int) -> None:
+    """Start or end an event, remind its attendees, or delete it when it has long been over."""
+    wall_ms = scope.runtime.wall_ms()
+    before = scope.snapshot.scheduled_events.get(event_id)
+    if before is None:
+        ended = await scope.runtime.metadata.scheduled_event(event_id)
+        if ended is not None and ended.due_ms <= wall_ms:
+            await scope.commit(delete=event_rows(ended))
+        return
+    event = next_event_state(before, scope.snapshot, wall_ms)
+    if event != before:
+        event = await commit_event(scope, before, event)
+    # Nobody is on the stage of an event that ends by itself.
+    stage = scope.snapshot.stages.get(before.channel_id or 0)
+    if stage is not None and stage.id == before.stage_id and event.status != ACTIVE:
+        scope.publish([StageInstanceDelete(stage)], delete=[stage])
+    if is_reminder_due(event, wall_ms):
+        # An event that waits for its first person has begun, so "soon" would be wrong.
+        if event.status == ACTIVE or wall_ms < current_occurrence(event).start_ms:
+            await _send_reminders(scope, event)
+        await commit_event(scope, event, replace(event, reminded=event.status))
+
+
+async def _send_reminders(scope: GuildScope, event: ScheduledEvent) -> None:
+    """Tell the attendees who see an event that it starts soon, or has started."""
+    runtime, snapshot, last = scope.runtime, scope.snapshot, 0
+    channel = snapshot.channels.get(event.channel_id or 0)
+    if channel is None and event.channel_id is not None:
+        return
+    occurrence_id = current_occurrence(event).id
+    while batch := await runtime.metadata.attendees(
+        event.id, occurrence_id, REMINDER_BATCH_SIZE, after=last
+    ):
+        last, wall_ms = batch[-1].user_id, runtime.wall_ms()
+        preferences = await runtime.metadata.get_recipient_settings(
+            attendee.user_id for attendee in batch
+        )
+        events: list[EventReminder] = []
+        for attendance in batch:
+            member, own = (
+                snapshot.members.get(attendance.user_id),
+                preferences.get(attendance.user_id, _DEFAULT_PREFERENCES),
+            )
+            settings = own.settings.get(event.guild_id)
+            if member is None or (settings is not None and settings.mute_scheduled_events):
+                continue
+            if (
+                channel is None
+                or resolve_permissions(snapshot, member, channel, wall_ms) & P.VIEW_CHANNEL
+            ):
+                notice = _build_reminder(event, scope.guild.name, own, wall_ms)
+                events.append(EventReminder(attendance.user_id, event.id, notice))
+        scope.publish(events)
+
+
+def _build_reminder(
+    event: ScheduledEvent, guild_name: str, preferences: RecipientSettings, wall_ms: int
+) -> Notification:
+    """Return a person's notification. It makes no sound if they do not want to be disturbed."""
+    texts, own = get_translations(preferences.locale), preferences.preferences
+    strings = texts.notifications
+    title, body = strings.hidden["reminder"], strings.event_started
+    if event.status != ACTIVE:
+        minutes = -((wall_ms - current_occurrence(event).start_ms) // 60_000)
+        body = pluralize(strings.event_soon, max(minutes, 1))
+    if own.show_text:
+        title = f"{event.name} · {guild_name}"
+    is_quiet = quiet_until(own.quiet_hours, own.time_zone, wall_ms // 60_000) is not None
+    return Notification(
+        tag=f"event{event.id}",
+        title=title,
+        body=body,
+        path=f"/events/{event.guild_id}/{event.id}",
+        kind="reminder",
+        at_ms=wall_ms,
+        silent=is_quiet or preferences.do_not_disturb,
+        guild_id=event.guild_id,
+        language=texts.language,
+    )

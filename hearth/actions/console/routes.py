@@ -1,0 +1,115 @@
+"""The door of the console: it runs the operator's operations for people who are operators."""
+
+from contextlib import suppress
+from typing import Any
+
+import msgspec
+from msgspec import Struct
+from msgspec.structs import replace
+
+from hearth.actions.console.allowlist import ALLOWED_OPERATIONS
+from hearth.actions.console.log_summaries import summarize_request
+from hearth.actions.console.scopes import (
+    ConsoleProofScope,
+    ConsoleScope,
+    issue_console_proof,
+    require_operator,
+    require_proof,
+)
+from hearth.actions.operator.operator_log import log_operator_action
+from hearth.actions.users.auth.login import begin_attempt, consume_mfa_code, reauthenticate
+from hearth.actions.users.auth.tickets import require_active_session
+from hearth.core.errors import NOT_IN_CONSOLE, ApiError, invalid_form
+from hearth.core.operations import OPERATIONS, OPERATOR, operation
+from hearth.core.ports.errors import StorageFullError
+from hearth.core.rate_limits import Rate
+from hearth.core.serialization import decode
+from hearth.core.users.auth.login_methods import ProofObject
+from hearth.core.users.auth.models import CurrentPassword, MfaCode, MfaCodeSubmission
+from hearth.core.wire_names import wire_name
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.runtime import Runtime
+
+
+@wire_name("ConsoleProofAsked")
+class ConsoleProofForm(Struct):
+    """A code of the second factor. Accounts without a second factor give their password.
+
+    The proof of a passkey or a provider can stand in place of the password.
+    """
+
+    password: CurrentPassword | None = None
+    code: MfaCode | None = None
+
+
+class ConsoleCall(Struct):
+    """The request of an operation. Its fields depend on the operation."""
+
+    arguments: dict[str, Any] = {}
+
+    def __post_init__(self) -> None:
+        try:
+            msgspec.msgpack.encode(self.arguments)  # The call may travel to another process.
+        except (OverflowError, RecursionError):
+            raise invalid_form((("arguments",), "BASE_TYPE_INVALID", "Too large.")) from None
+
+
+@wire_name("ConsoleReply")
+class ConsoleResponse(Struct):
+    """The result of an operation, as `hearth admin --json` prints it."""
+
+    value: Any
+
+
+@operation("POST", "/console/proof", commits=True, rate=Rate(10, per=60))
+async def create_console_proof(scope: ConsoleProofScope, body: ConsoleProofForm) -> ProofObject:
+    """Return a proof with which an operator's session can make changes for five minutes.
+
+    Send it in the header `X-Hearth-Proof`.
+    """
+    runtime, me = scope.runtime, scope.caller.user_id
+    if await runtime.metadata.second_factor(me) is None:
+        await reauthenticate(scope, body.password)
+    elif body.code is None:
+        raise invalid_form((("code",), "BASE_TYPE_REQUIRED", "This field is required"))
+    else:
+        login_attempt = await begin_attempt(scope, f"mfa {me}", me)
+        await consume_mfa_code(runtime, me, MfaCodeSubmission(body.code))
+        login_attempt.succeed()
+    return issue_console_proof(scope)
+
+
+@operation("POST", "/console/calls/{name}", rate=Rate(200, per=10))
+async def call_in_console(scope: ConsoleScope, name: str, body: ConsoleCall) -> ConsoleResponse:
+    """Run an operation of the operator's console. Only operators of the server can.
+
+    A change needs the header `X-Hearth-Proof`, and is written to the operator log first. The
+    operations serve the web client, and can differ in the next version.
+    """
+    runtime = scope.runtime
+    policy = ALLOWED_OPERATIONS.get(name)
+    if policy is None:
+        raise ApiError(NOT_IN_CONSOLE)
+    # The request can have taken long to arrive.
+    await require_active_session(scope)
+    await require_operator(runtime, scope.caller)
+    if policy.summary is not None:
+        require_proof(runtime, scope.caller, scope.params)
+    target = OPERATIONS[name]
+    form = None if target.body is None else decode(target.body, msgspec.json.encode(body.arguments))
+    params = {"person_id": scope.caller.user_id}
+    if policy.summary is not None:
+        params["entry_id"] = await log_operator_action(
+            scope, name, 0, await summarize_request(runtime, policy, form)
+        )
+    try:
+        return ConsoleResponse((await dispatch(runtime, target, OPERATOR, params, form)).value)
+    except Exception:
+        await _mark_entry_rejected(runtime, params.get("entry_id", 0))
+        raise
+
+
+async def _mark_entry_rejected(runtime: Runtime, entry_id: int) -> None:
+    with suppress(ApiError, StorageFullError):
+        if entry := await runtime.metadata.operator_entry(entry_id):
+            await runtime.write([replace(entry, refused=True)])

@@ -1,0 +1,240 @@
+"""The one path by which a person joins a guild: invite, vanity address, discovery or OAuth2."""
+
+from collections.abc import Sequence
+from contextlib import suppress
+
+from msgspec import Struct, json
+from msgspec.structs import replace
+
+from hearth.actions.guilds.raid_detection import count_join, count_queued_members, is_raid_active
+from hearth.actions.messages.automod import screen_profile
+from hearth.core.commits import Entity
+from hearth.core.community.models import (
+    APPROVED,
+    MANUAL_APPROVAL_FEATURE,
+    ONBOARDING_FEATURE,
+    SCREENING_FEATURE,
+    JoinRequest,
+)
+from hearth.core.errors import BANNED, INVITES_PAUSED, MAX_GUILDS, MAX_MEMBERS, ApiError
+from hearth.core.events.base import Event
+from hearth.core.guilds.channels import TEXT_CHANNELS
+from hearth.core.guilds.events import ChannelUpdate, GuildMemberAdd, GuildUpdate
+from hearth.core.guilds.member_overwrites import without_access
+from hearth.core.guilds.members import (
+    BYPASSES_VERIFICATION,
+    MAX_TIMEOUT_MS,
+    STARTED_ONBOARDING,
+    Hold,
+    Member,
+)
+from hearth.core.guilds.models import Snapshot
+from hearth.core.ids import created_ms
+from hearth.core.messages.events import MessageCreate
+from hearth.core.messages.log import EntryKind, LogEntry
+from hearth.core.messages.models import Message, MessageType
+from hearth.core.messages.record import encode_record
+from hearth.core.moderation.member_records import JoinSource
+from hearth.core.moderation.raids import MAX_RAID_QUEUE_SIZE
+from hearth.core.operations import OPERATIONS, SYSTEM
+from hearth.core.permissions import P, outranks, resolve_permissions
+from hearth.core.serialization import parse_timestamp
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.scopes import AuditDraft, GuildScope
+from hearth.runtime.user_settings import load_user_settings
+
+MAX_GUILD_MEMBERS = 500_000
+MAX_GUILDS_PER_USER = 100
+"""Maximum number of guilds per person."""
+
+NO_JOIN_MESSAGES = 1 << 0
+"""System channel flag that turns off messages about new members."""
+
+
+class JoinOptions(Struct, frozen=True, kw_only=True):
+    """How a person comes in, and what changes in the same commit, such as an invite's uses."""
+
+    invite_code: str | None = None
+    inviter_id: int | None = None
+    role_ids: tuple[int, ...] = ()
+    """Roles from the inviter, who must still be able to give them."""
+    member: Member | None = None
+    """The new member, if a bot adds the person with a profile of its choice."""
+    temporary: bool = False
+    expected: bool = False
+    """Whether a manager named this person, who then is no part of a raid."""
+    approved: bool = False
+    """Whether a moderator approved the person's request, which no pause and no rule stops."""
+    store_only: Sequence[Entity] = ()
+    delete: Sequence[Entity] = ()
+    audit: Sequence[AuditDraft] = ()
+
+
+async def join_guild(scope: GuildScope, user_id: int, options: JoinOptions) -> Member | None:
+    """Add a person who is no member yet, or return None if the person must apply first.
+
+    The caller holds the guild's lock. The new member is held back if the guild has rules to accept
+    or a raid is going on.
+    """
+    runtime = scope.runtime
+    await _validate_join(scope, user_id, options)
+    if (
+        MANUAL_APPROVAL_FEATURE in scope.guild.features
+        and not options.approved
+        and options.member is None
+    ):
+        await _start_join_request(scope, user_id, options)
+        return None
+    holds = 0
+    departure = await runtime.sanctions.departure(scope.guild.id, user_id)
+    screened = not options.approved and not options.expected
+    if screened and (await count_join(scope, user_id) or (departure and departure.queued)):
+        holds |= Hold.QUEUE
+    now, features = runtime.wall_ms(), scope.guild.features
+    member = options.member or Member(
+        guild_id=scope.guild.id,
+        user_id=user_id,
+        joined_at_ms=now,
+        temporary=options.temporary,
+        roles=_grantable_roles(scope.snapshot, options, now),
+    )
+    if (
+        SCREENING_FEATURE in features
+        and not options.approved
+        and not member.flags & BYPASSES_VERIFICATION
+    ):
+        holds |= Hold.RULES
+    flags = member.flags | (STARTED_ONBOARDING if ONBOARDING_FEATURE in features else 0)
+    member = replace(member, holds=member.holds | holds, flags=flags)
+    member = replace(
+        member, communication_disabled_until_ms=await _active_timeout_ms(scope, user_id)
+    )
+    if departure is not None:
+        member = replace(
+            member, mute=member.mute or departure.mute, deaf=member.deaf or departure.deaf
+        )
+    await runtime.load_users([user_id])
+    scope.publish((), save=[runtime.user(user_id)])
+    member = await screen_profile(scope, member)
+    settings = await load_user_settings(runtime, user_id)
+    arrival = JoinSource(
+        guild_id=member.guild_id,
+        user_id=user_id,
+        code=options.invite_code,
+        inviter_id=options.inviter_id,
+    )
+    save: list[Entity] = [member]
+    events: list[Event] = [GuildMemberAdd(member)]
+    if holds & Hold.QUEUE and not scope.guild.raid_detected_at_ms:
+        # Moderators see the queue only while the guild has this time.
+        save.append(replace(scope.guild, raid_detected_at_ms=now))
+        events.append(GuildUpdate())
+    if stale := without_access(scope.snapshot.channels.values(), {user_id}):
+        # Older versions and restored channels keep the personal access of former members.
+        await scope.commit(save=stale, events=[*map(ChannelUpdate, stale)])
+    await scope.commit(
+        save=save,
+        delete=options.delete,
+        store_only=[arrival, *options.store_only],
+        audit=options.audit,
+        events=events,
+    )
+    if settings.default_guilds_restricted:
+        # In a task, because other calls take the user's lock before the guild's.
+        params = {"user_id": user_id, "guild_id": member.guild_id}
+        runtime.tasks.start(
+            dispatch(runtime, OPERATIONS["restrict_guild"], SYSTEM, params), name="restrict-guild"
+        )
+    await post_join_message(scope, member)
+    return member
+
+
+def require_invites_enabled(snapshot: Snapshot, wall_ms: int, *, by_bot: bool = False) -> None:
+    """Raise 40069 if moderators have paused invites. Turning them off for good spares bots."""
+    guild = snapshot.required_guild
+    disabled = "INVITES_DISABLED" in guild.features and not by_bot
+    if disabled or (guild.invites_disabled_until_ms or 0) > wall_ms:
+        raise ApiError(INVITES_PAUSED)
+
+
+async def _validate_join(scope: GuildScope, user_id: int, options: JoinOptions) -> None:
+    """Raise a refusal if a person is banned, or if a pause or a limit keeps them out."""
+    metadata, now = scope.runtime.metadata, scope.runtime.wall_ms()
+    if await metadata.bans_for_users(scope.guild.id, [user_id]):
+        raise ApiError(BANNED)
+    if not options.approved:
+        require_invites_enabled(scope.snapshot, now, by_bot=options.member is not None)
+        if (
+            not options.expected
+            and is_raid_active(scope.guild, now)
+            and count_queued_members(scope) >= MAX_RAID_QUEUE_SIZE
+        ):
+            raise ApiError(INVITES_PAUSED)
+    if len(scope.snapshot.members) >= MAX_GUILD_MEMBERS:
+        raise ApiError(MAX_MEMBERS)
+    if len(await metadata.user_guild_ids(user_id)) >= MAX_GUILDS_PER_USER:
+        raise ApiError(MAX_GUILDS)
+
+
+async def _start_join_request(scope: GuildScope, user_id: int, options: JoinOptions) -> None:
+    """Store an empty join request. A person who has one already does not use up the invite."""
+    existing = await scope.runtime.metadata.user_join_request(scope.guild.id, user_id)
+    if existing is None or existing.status == APPROVED:
+        request = JoinRequest(
+            id=scope.runtime.make_id(),
+            guild_id=scope.guild.id,
+            user_id=user_id,
+            invite_code=options.invite_code,
+            inviter_id=options.inviter_id,
+            role_ids=options.role_ids,
+        )
+        await scope.commit(store_only=[request, *options.store_only], delete=options.delete)
+
+
+async def _active_timeout_ms(scope: GuildScope, user_id: int) -> int | None:
+    """Return the end of a timeout from an earlier stay. The audit log has each change of one."""
+    now, before = scope.runtime.wall_ms(), None
+    while page := await scope.runtime.metadata.audit_entries(
+        scope.guild.id, 200, before=before, target_id=user_id
+    ):
+        for entry in page:
+            if created_ms(entry.id) < now - MAX_TIMEOUT_MS:
+                return None
+            for change in json.decode(entry.changes or b"[]"):
+                if change["key"] == "communication_disabled_until":
+                    until_ms = parse_timestamp(change.get("new_value") or "") or 0
+                    return until_ms if until_ms > now else None
+        before = page[-1].id
+    return None
+
+
+def _grantable_roles(snapshot: Snapshot, options: JoinOptions, wall_ms: int) -> tuple[int, ...]:
+    """Return those roles of an invite that its inviter could give by hand now."""
+    inviter = snapshot.members.get(options.inviter_id or 0) if options.role_ids else None
+    if (
+        inviter is None
+        or not resolve_permissions(snapshot, inviter, None, wall_ms) & P.MANAGE_ROLES
+    ):
+        return ()
+    roles = (snapshot.roles.get(role_id) for role_id in options.role_ids)
+    return tuple(role.id for role in roles if role and outranks(snapshot, inviter, role))
+
+
+async def post_join_message(scope: GuildScope, member: Member) -> None:
+    """Announce a new member in the system channel, if the guild wants that."""
+    guild, runtime = scope.guild, scope.runtime
+    channel = scope.snapshot.channels.get(guild.system_channel_id or 0)
+    if channel is None or channel.type not in TEXT_CHANNELS:
+        return
+    if guild.system_channel_flags & NO_JOIN_MESSAGES or member.is_read_only(runtime.wall_ms()):
+        return
+    message = Message(
+        id=runtime.make_id(),
+        channel_id=channel.id,
+        author_id=member.user_id,
+        type=MessageType.USER_JOIN,
+        content="",
+    )
+    entry = LogEntry(EntryKind.CREATE, channel.id, message.id, encode_record(message))
+    with suppress(ApiError):  # The greeting is optional: with a full disk, people can still join.
+        await runtime.append(scope.aggregate, entry, MessageCreate(message))

@@ -1,0 +1,297 @@
+"""Brings the messages of one channel into the message log, in small steps."""
+
+import asyncio
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
+from itertools import chain, islice
+from math import ceil
+
+from hearth.actions.imports import convert_messages, ledger
+from hearth.actions.imports.backfill import backfill_files, find_incomplete
+from hearth.actions.imports.guild_importer import GuildImporter, ImportTarget
+from hearth.actions.imports.throttle import ImportThrottle
+from hearth.actions.messages.files.attachments import attachment_rows
+from hearth.core.commits import Entity
+from hearth.core.errors import ApiError
+from hearth.core.guilds.channels import Channel
+from hearth.core.ids import first_id
+from hearth.core.imports.foreign import ForeignMessage, ImportLoss
+from hearth.core.imports.models import ImportCounts, ImportCursor, ImportedEntity
+from hearth.core.imports.progress import sanitize_subject
+from hearth.core.messages.events import MessagesRestore
+from hearth.core.messages.files.attachments import StoredFile
+from hearth.core.messages.log import (
+    EntryExistsError,
+    EntryKind,
+    EntryLimitError,
+    EntryNotFoundError,
+    LogEntry,
+)
+from hearth.core.messages.models import Message
+from hearth.core.messages.polls.models import OpenPoll
+from hearth.core.messages.record import encode_record
+from hearth.core.ports.errors import StorageFullError
+from hearth.runtime.maintenance import purge_channels, unknown_channels
+
+CHECKPOINT_MESSAGES, CHECKPOINT_INTERVAL_S = 4_000, 2.0
+"""Messages and time after which the progress is stored. A crash repeats this much work."""
+
+MAX_CLOCK_SKEW_MS = 60_000
+"""Time by which the clock of a source may be ahead of ours."""
+
+CONVERT_BATCH_SIZE = 200
+"""Maximum messages that are converted together. Each step asks the database a few questions."""
+
+WRITE_BATCH_SIZE = 10
+"""Entries that the log gets before calls of clients can pass."""
+
+
+class ChannelImporter:
+    """Copies one channel or thread."""
+
+    def __init__(
+        self, importer: GuildImporter, throttle: ImportThrottle, target: ImportTarget
+    ) -> None:
+        self._guild_importer, self._throttle, self._target = importer, throttle, target
+        self._job, self._runtime = importer.job, importer.runtime
+        self._has_written = False
+        self._newest: int | None = None
+        """The newest message that had come over before this copy began."""
+        # The progress that is not stored yet.
+        self._cursor = self._read = self._files = self._file_bytes = 0
+        self._ids: list[int] = []
+        self._gaps: list[int] = []
+        self._synthetic: set[int] = set()
+        self._losses: list[ImportLoss] = []
+        self._saved_at = self._runtime.clock.now()
+
+    async def run(self, after: int, gaps: Sequence[int]) -> None:
+        """Bring the messages above the ID `after`, and the missing files of those in `gaps`.
+
+        A channel that was deleted gets none.
+        """
+        if not await self._channel_exists():
+            return
+        self._cursor = after
+        try:
+            await self._import_pages(after)
+            await self._fill_gaps([id for id in gaps if id <= after])
+        except BaseException:
+            # A pause or a failure must not lose the ledger of messages that are written.
+            with suppress(ApiError, StorageFullError):
+                await self._checkpoint()
+            raise
+        finally:
+            if self._has_written:
+                await self._finish()
+
+    async def _import_pages(self, after: int) -> None:
+        source = self._guild_importer.source
+        async for page in source.iter_messages(self._target.id, after):
+            if (channel := await self._get_channel()) is None:
+                break
+            skipped, start = await self._find_skipped(page), 0
+            while start < len(page):
+                batch = page[start : start + CONVERT_BATCH_SIZE]
+                start += len(batch)
+                await self._import_batch(channel, batch, skipped)
+                if (
+                    self._read >= CHECKPOINT_MESSAGES
+                    or self._runtime.clock.now() > self._saved_at + CHECKPOINT_INTERVAL_S
+                ):
+                    await self._throttle.record_written(await self._checkpoint())
+            self._losses += source.take_losses()
+        await self._throttle.record_written(await self._checkpoint())
+        self._guild_importer.add_recurring_losses(source.take_losses())
+
+    async def _fill_gaps(self, gaps: list[int]) -> None:
+        """Read again the pages with incomplete messages, which lie behind a bot's cursor."""
+        runtime, importer = self._runtime, self._guild_importer
+        while gaps and (channel := await self._get_channel()):
+            page = await anext(importer.source.iter_messages(channel.id, gaps[0] - 1), None)
+            if not page:
+                break
+            covered = {id for id in gaps if id <= page[-1].id}
+            page, gaps = [each for each in page if each.id in covered], gaps[len(covered) :]
+            await self._throttle.wait(len(page))
+            await self._backfill(channel, page)
+            importer.add_recurring_losses(importer.take_conversion_losses())
+            covered -= {each.id for each in page if find_incomplete(runtime, channel.id, each)}
+            await runtime.write([], self._gap_entries(covered))
+            await self._checkpoint()
+
+    async def _backfill(self, channel: Channel, page: Sequence[ForeignMessage]) -> None:
+        for file in await backfill_files(self._guild_importer, channel, page):
+            self._has_written = True
+            self._files += 1
+            self._file_bytes += file.size
+
+    def _gap_entries(self, ids: Iterable[int]) -> list[ImportedEntity]:
+        return ledger.build_entries(
+            self._guild_importer.foreign.id, ledger.gap_kind(self._target.id), ids
+        )
+
+    async def _channel_exists(self) -> bool:
+        snapshot = (await self._guild_importer.get_aggregate()).snapshot
+        target = self._target
+        return snapshot is not None and (target.parent_id or target.id) in snapshot.channels
+
+    async def _get_channel(self) -> Channel | None:
+        """Return the channel or thread, or None if it was deleted."""
+        aggregate = await self._guild_importer.get_aggregate()
+        if aggregate.snapshot is None or not await self._channel_exists():
+            return None
+        including = await self._runtime.archived_threads.extend_snapshot(
+            aggregate.snapshot, [self._target.id]
+        )
+        return including.channel(self._target.id)
+
+    async def _find_skipped(self, page: Sequence[ForeignMessage]) -> dict[int, str]:
+        """Return the messages that stay out, with their reasons. Those in the ledger have none."""
+        runtime, channel_id = self._runtime, self._target.id
+        future = first_id(runtime.wall_ms() + MAX_CLOCK_SKEW_MS)
+        skipped = {each.id: "message_from_future" for each in page if each.id >= future}
+        ids = [each.id for each in page if 0 < each.id < future]
+        if not ids:
+            return skipped
+        # Some tables and the search index know a message by its ID alone.
+        await runtime.load.yield_if_due()
+        taken = await runtime.metadata.find_conflicting_message_ids(ids, channel_id)
+        if runtime.search.index is not None:
+            await runtime.load.yield_if_due()
+            taken |= await runtime.search.index.ids_in_other_channels(ids, channel_id)
+        skipped |= dict.fromkeys(taken, "message_id_taken")
+        if self._newest is None:
+            self._newest = await runtime.metadata.get_last_imported_id(channel_id)
+        if min(ids) <= self._newest:
+            imported = await ledger.load_imported_message_ids(
+                runtime, channel_id, min(ids), max(ids)
+            )
+            skipped |= dict.fromkeys(imported, "")
+        return skipped
+
+    async def _import_batch(
+        self, channel: Channel, batch: Sequence[ForeignMessage], skipped: dict[int, str]
+    ) -> None:
+        importer = self._guild_importer
+        new = [each for each in batch if each.id not in skipped]
+        await self._throttle.wait(len(new))
+        await self._backfill(channel, [each for each in batch if skipped.get(each.id) == ""])
+        page = convert_messages.ConvertedPage()
+        if new:
+            converter, authors = importer.converter, importer.authors
+            page = await convert_messages.convert_page(converter, channel, new, authors.resolve)
+        losses = importer.take_conversion_losses()
+        reasons = (skipped.get(each.id) for each in batch)
+        losses += [
+            ImportLoss(reason=reason, subject=self._target.name) for reason in reasons if reason
+        ]
+        # A cursor in the future would hide all messages that are still to come.
+        seen = (each.id for each in batch if skipped.get(each.id) != "message_from_future")
+        cursor = max(self._cursor, 0, *seen)
+
+        async def store() -> None:
+            if page.messages:
+                await self._write(page)
+            self._synthetic.update(each.id for each in new if each.synthetic)
+            if self._job.run.kind == "discord":  # Files are read from their start in each run.
+                self._gaps += [e.id for e in new if find_incomplete(self._runtime, channel.id, e)]
+            self._cursor, self._read = cursor, self._read + len(batch)
+            self._losses += losses
+
+        storing = asyncio.create_task(store())
+        try:
+            await asyncio.shield(storing)
+        finally:
+            await asyncio.wait([storing])
+
+    async def _write(self, page: convert_messages.ConvertedPage) -> None:
+        """Write converted messages. After a crash, the log has some of them already."""
+        runtime, channel_id = self._runtime, self._target.id
+        await runtime.load.yield_if_due()
+        async with self._guild_importer.authors.apply_claims(page.messages) as messages:
+            ids = {message.id for message in messages}
+            if rows := _build_rows(page, messages):
+                await runtime.write(rows)
+            entries = (
+                LogEntry(EntryKind.IMPORT, channel_id, message.id, encode_record(message))
+                for message in messages
+            )
+            marks = [mark for mark in page.marks if mark.id in ids]
+            self._has_written = True
+            await self._append_entries(chain(entries, marks), len(messages) + len(marks))
+        self._ids += ids
+        sizes = [file.size for message in messages for file in message.attachments]
+        self._files += len(sizes)
+        self._file_bytes += sum(sizes)
+
+    async def _append_entries(self, entries: Iterator[LogEntry], count: int) -> None:
+        """Give `count` entries to the log, a few at a time, and wait until all are stored.
+
+        On a server in use, they share the flush of the next post.
+        """
+        runtime, aggregate = self._runtime, await self._guild_importer.get_aggregate()
+        posted: list[asyncio.Future[None]] = []
+        try:
+            while batch := list(islice(entries, WRITE_BATCH_SIZE)):
+                await self._throttle.spread(ceil((count - len(posted)) / WRITE_BATCH_SIZE))
+                for each in batch:
+                    each.low_priority = len(posted) + 1 < count or runtime.load.is_busy
+                    posted.append(runtime.append(aggregate, each))
+        finally:
+            # The log answers in order, so one wait is enough.
+            if posted:
+                await asyncio.wait(posted[-1:])
+            errors = [each.exception() for each in posted]
+        for error in errors:
+            if error is not None and not isinstance(
+                error, EntryExistsError | EntryNotFoundError | EntryLimitError
+            ):
+                raise error
+
+    async def _checkpoint(self) -> int:
+        """Store the ledger, the cursor and the counts. Return the number of new messages."""
+        job, channel_id, ids = self._job, self._target.id, self._ids
+        if not (self._read or self._losses or self._files):
+            return 0
+        cursor = ImportCursor(import_id=job.run.id, channel_id=channel_id, last_id=self._cursor)
+        pages = [ledger.build_page(channel_id, ids)] if ids else []
+        counted = len(ids) - len(self._synthetic.intersection(ids))
+        await job.save(
+            [cursor, *pages, *self._gap_entries(self._gaps)],
+            done=ImportCounts(messages=counted, files=self._files, file_bytes=self._file_bytes),
+            read=self._read,
+            losses=self._losses,
+            channel=sanitize_subject(self._target.name),
+        )
+        self._read = self._files = self._file_bytes = 0
+        self._ids, self._losses, self._saved_at = [], [], self._runtime.clock.now()
+        self._gaps = []
+        return len(ids)
+
+    async def _finish(self) -> None:
+        """Let clients load the channel again. If it was deleted meanwhile, delete the rest."""
+        runtime, channel_id = self._runtime, self._target.id
+        aggregate = runtime.aggregates.get(self._guild_importer.foreign.id)
+        if aggregate and aggregate.snapshot and aggregate.snapshot.channel(channel_id):
+            runtime.publish(aggregate, events=[MessagesRestore(channel_id, ())])
+        else:
+            with suppress(ApiError, StorageFullError):  # The next start deletes them too.
+                if await unknown_channels(runtime, [channel_id]):
+                    purge_channels(runtime, [channel_id])
+
+
+def _build_rows(page: convert_messages.ConvertedPage, messages: Sequence[Message]) -> list[Entity]:
+    """Return the rows of those messages that are written, with their final authors."""
+    ids = {message.id for message in messages}
+    rows: list[Entity] = [
+        row
+        for row in page.rows
+        if not isinstance(row, StoredFile)
+        and not (isinstance(row, OpenPoll) and row.message_id not in ids)
+    ]
+    for message in messages:
+        rows += attachment_rows(
+            message.id, message.channel_id, message.author_id, message.attachments
+        )
+    return rows

@@ -1,0 +1,1 @@
+"""Claims, with which users take over the messages of their imported accounts."""

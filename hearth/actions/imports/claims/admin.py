@@ -1,0 +1,200 @@
+"""The imported authors of a guild for its administrators, and the steps that change one."""
+
+from collections.abc import Sequence
+
+from hearth.actions.imports.claims.assignment import (
+    ADMINISTRATOR_PROOF,
+    assign_claim,
+    claim_error,
+    find_claim,
+    release_claim,
+    require_author,
+    require_origin,
+    require_unclaimed,
+)
+from hearth.actions.imports.claims.erasure import withdraw_author
+from hearth.actions.imports.claims.invitations import create_personal_link, invitation_object
+from hearth.actions.imports.claims.restore_permissions import get_former_roles, restore_permissions
+from hearth.core.guilds.audit_log import AuditAction
+from hearth.core.imports.claims.forms import (
+    AuthorActionForm,
+    AuthorActionResult,
+    AuthorObject,
+    AuthorsObject,
+    AuthorsQuery,
+    ClaimRequestObject,
+)
+from hearth.core.imports.claims.models import ERASED, AuthorClaim, ImportedAuthor
+from hearth.core.messages.search.index import build_criteria
+from hearth.core.messages.search.models import ChannelSearchQuery
+from hearth.core.moderation.events import ClaimRequestsUpdate
+from hearth.core.operations import OPERATIONS, operation
+from hearth.core.patch import FieldChange
+from hearth.core.permissions import P
+from hearth.core.rate_limits import Rate
+from hearth.core.serialization import timestamp
+from hearth.core.users import usernames
+from hearth.core.users.models import user_object
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.scopes import AuditDraft, GuildScope
+
+MAX_LISTED_REQUESTS = 100
+"""Requests that one reply has. Answering them shows the next ones."""
+
+COUNT_TIMEOUT_S = 1.0
+"""Time for counting the messages of a page of authors. The remaining authors get no number."""
+
+MAX_INDEX_LAG_S = 2.0
+"""Maximum delay of the search index for counting. With more, the numbers would be too low."""
+
+
+@operation("GET", "/guilds/{guild_id}/imported-authors", needs=P.ADMINISTRATOR)
+async def list_imported_authors(scope: GuildScope, query: AuthorsQuery) -> AuthorsObject:
+    """Return the authors of an imported guild by ID, with their claims and the open requests."""
+    runtime, metadata, origin = scope.runtime, scope.runtime.metadata, await require_origin(scope)
+    guild_id, text = origin.guild_id, usernames.normalize_username(query.query).removeprefix("@")
+    page = await metadata.list_authors(guild_id, query.after, query.limit, text, query.claimed)
+    requests = (
+        [] if query.after else await metadata.list_claim_requests(guild_id, MAX_LISTED_REQUESTS)
+    )
+    requested = await metadata.get_authors(guild_id, (request.author_id for request in requests))
+    result = await _serialize_authors(scope, [*page, *requested])
+    if query.with_counts:
+        await _count_messages(scope, [result[each.id] for each in page])
+    await runtime.load_users(request.user_id for request in requests)
+    total, claimed = await metadata.count_authors(guild_id)
+    return AuthorsObject(
+        service=origin.service,
+        total=total,
+        claimed=claimed,
+        authors=[result[each.id] for each in page],
+        requests=[
+            ClaimRequestObject(
+                author=result[request.author_id],
+                user=user_object(runtime.user(request.user_id)),
+                note=request.note,
+                proof=request.proof,
+                created_at=timestamp(request.at_ms),
+            )
+            for request in requests
+            if request.author_id in result
+        ],
+        invitation=await invitation_object(runtime, origin),
+    )
+
+
+async def _count_messages(scope: GuildScope, authors: Sequence[AuthorObject]) -> None:
+    """Give unclaimed authors the number of their messages, which only the search index knows."""
+    runtime, guild_id = scope.runtime, scope.guild.id
+    search, indexing, started_at = runtime.search.index, runtime.search, runtime.clock.now()
+    if search is None or not indexing.ready or indexing.lag_s(started_at) > MAX_INDEX_LAG_S:
+        return
+    channels = [*scope.snapshot.channels, *await runtime.metadata.thread_ids(guild_id)]
+    for author in authors:
+        if (
+            author.claimed_by is None
+            and not author.moving
+            and runtime.clock.now() - started_at < COUNT_TIMEOUT_S
+        ):
+            query = ChannelSearchQuery(author_id=[int(author.id)], limit=1)
+            if requested := build_criteria(query, guild_id, channels):
+                author.message_count = (await search.find(requested)).total
+
+
+async def _serialize_authors(
+    scope: GuildScope, authors: Sequence[ImportedAuthor]
+) -> dict[int, AuthorObject]:
+    runtime, guild_id, ids = scope.runtime, scope.guild.id, [author.id for author in authors]
+    claims = {each.author_id: each for each in await runtime.metadata.get_claims(guild_id, ids)}
+    banned = {each.user_id for each in await runtime.metadata.bans_for_users(guild_id, ids)}
+    moving = {each.author_id for each in await runtime.metadata.list_author_sweeps()}
+    await runtime.load_users([*ids, *(claim.user_id for claim in claims.values())])
+    result: dict[int, AuthorObject] = {}
+    for author in authors:
+        item = result[author.id] = AuthorObject(
+            id=str(author.id),
+            user=user_object(runtime.user(author.id)),
+            roles=[str(role.id) for role in get_former_roles(scope, author)],
+            banned=author.id in banned,
+            moving=author.id in moving,
+        )
+        if (claim := claims.get(author.id)) is not None:
+            item.claimed_by = user_object(runtime.user(claim.user_id))
+            item.proof, item.restored = claim.proof, claim.restored
+    return result
+
+
+@operation("POST", "/guilds/{guild_id}/imported-authors/{author_id}", rate=Rate(30, per=10))
+async def steer_imported_author(
+    scope: GuildScope, author_id: int, body: AuthorActionForm
+) -> AuthorActionResult:
+    """Approve (`assign_claim`) or decline a request, undo a claim, or erase an imported author.
+
+    `restore_permissions` gives the old roles, overwrites and private threads, and `link` makes a
+    personal link. All steps need ADMINISTRATOR, but people can `decline`, `release_claim` and
+    `erase` what is theirs.
+    """
+    runtime, params = scope.runtime, {"guild_id": scope.guild.id, "author_id": author_id}
+    if body.step != "link":
+        change = OPERATIONS["change_imported_author"]
+        return (
+            await dispatch(runtime, change, scope.caller, params, body, reason=scope.reason)
+        ).value
+    scope.require(P.ADMINISTRATOR)
+    author = await require_author(scope, author_id)
+    await require_unclaimed(runtime, author)
+    # Outside of the guild's lock, which a new invite needs.
+    url = await create_personal_link(scope, author)
+    # The link is as good as an assignment, so the audit log names who made it.
+    changes = [FieldChange("personal_link", None, True)]
+    await scope.write_audit(AuditDraft(AuditAction.MEMBER_UPDATE, author_id, changes))
+    return AuthorActionResult(url=url)
+
+
+@operation(name="change_imported_author", commits=True)
+async def change_imported_author(
+    scope: GuildScope, author_id: int, body: AuthorActionForm
+) -> AuthorActionResult:
+    """Take a step of `steer_imported_author` under the guild's lock."""
+    runtime, me = scope.runtime, scope.caller.user_id
+    async with runtime.claims.lock:
+        claims = await runtime.metadata.get_claims(scope.guild.id, [author_id])
+        is_own = any(claim.user_id == me for claim in claims) and body.step in ("release", "erase")
+        if not is_own and not (body.step == "decline" and body.user_id == me):
+            scope.require(P.ADMINISTRATOR)
+        author = await require_author(scope, author_id)
+        match body.step:
+            case "assign":
+                await require_unclaimed(runtime, author)
+                member = scope.get_member(body.user_id or 0)
+                await _require_request(scope, author, member.user_id)
+                await assign_claim(scope, author, member.user_id, ADMINISTRATOR_PROOF)
+            case "decline":
+                requests = await runtime.metadata.list_author_claim_requests(author_id)
+                if matches := [request for request in requests if request.user_id == body.user_id]:
+                    await scope.commit(delete=matches, events=[ClaimRequestsUpdate()])
+            case "release":
+                await release_claim(scope, author, await _require_claim(scope, author))
+            case "restore":
+                return await restore_permissions(scope, author, await _require_claim(scope, author))
+            case _:
+                erased = [FieldChange("imported_messages", None, "erased")]
+                await scope.write_audit(AuditDraft(AuditAction.MEMBER_UPDATE, author_id, erased))
+                await withdraw_author(runtime, author, ERASED)
+                scope.publish([ClaimRequestsUpdate()])
+    return AuthorActionResult()
+
+
+async def _require_request(scope: GuildScope, author: ImportedAuthor, user_id: int) -> None:
+    """Refuse to put words under the name of a member who has not asked. The operator may."""
+    requests = await scope.runtime.metadata.list_author_claim_requests(author.id)
+    if scope.member is not None and all(request.user_id != user_id for request in requests):
+        text = "This member has not asked for these messages. Send them a personal link."
+        raise claim_error("user_id", "NOT_REQUESTED", text)
+
+
+async def _require_claim(scope: GuildScope, author: ImportedAuthor) -> AuthorClaim:
+    claim = await find_claim(scope.runtime, author)
+    if claim is None:
+        raise claim_error("step", "AUTHOR_UNCLAIMED", "Nobody has claimed this author.")
+    return claim

@@ -1,0 +1,192 @@
+"""Codes and personal links for imported authors, and the old community's bot that sends them."""
+
+import hmac
+import secrets
+
+from msgspec.structs import replace
+
+from hearth.actions.guilds.invites import find_invite
+from hearth.actions.imports.authors import BOT_TOKEN_PURPOSE
+from hearth.actions.imports.claims.assignment import claim_error
+from hearth.core.encryption import keyed_hash, unseal
+from hearth.core.errors import ApiError
+from hearth.core.ids import MAX_ID
+from hearth.core.imports.claims.models import PRESENT, ClaimSecret, ImportedAuthor, ImportOrigin
+from hearth.runtime.runtime import Runtime
+
+CODE, BOT_LINK, ADMIN_LINK = "code", "sent link", "given link"
+"""The kinds of secrets. A link that the bot sends does not end the one from an administrator."""
+
+MINUTE_MS = 60_000
+DAY_MS = 1440 * MINUTE_MS
+
+SECRET_TTL_MS = {CODE: 15 * MINUTE_MS, BOT_LINK: DAY_MS, ADMIN_LINK: 14 * DAY_MS}
+
+CODE_DIGITS = 8
+MAX_GUESSES = 5
+"""Wrong guesses after which a code stops working."""
+
+RESEND_BACKOFF_MS = (MINUTE_MS, 10 * MINUTE_MS, 60 * MINUTE_MS, DAY_MS, 7 * DAY_MS)
+"""Time before the bot writes to the same person again: after the first message, the second, …"""
+
+BACKOFF_RESET_MS = 30 * DAY_MS
+"""Time without a message after which the pauses begin anew."""
+
+MAX_HOURLY_PER_SENDER, MAX_HOURLY_PER_GUILD = 10, 500
+"""Maximum messages of the bot in an hour: for one person who asks, and for a whole guild."""
+
+_RANDOM_LENGTH = 24
+"""Random characters in the secret of a link. The code of its own invite can follow them."""
+
+_OWNER_BYTES = 8
+"""The first bytes of a code's hash name the person who asked for it."""
+
+
+def get_bot_token(runtime: Runtime, origin: ImportOrigin) -> str | None:
+    """Return the token of the old community's bot, while it may be used."""
+    if origin.bot_token is None or origin.bot_until_ms <= runtime.wall_ms():
+        return None
+    plain = unseal(runtime.settings.key, BOT_TOKEN_PURPOSE, origin.bot_token)
+    return None if plain is None else plain.decode()
+
+
+async def delete_expired_bot_tokens(runtime: Runtime) -> None:
+    """Delete the tokens whose time is over."""
+    async with runtime.claims.lock:
+        origins = await runtime.metadata.list_import_origins()
+        expired = [
+            o for o in origins if o.bot_token is not None and get_bot_token(runtime, o) is None
+        ]
+        if expired:
+            await runtime.write([replace(each, bot_token=None) for each in expired])
+
+
+def try_consume_quota(runtime: Runtime, key: tuple[str, int | str, int], limit: int) -> bool:
+    """Count a message of the bot; return whether it is among the first `limit` of the hour."""
+    limit = max(1, int(limit * runtime.settings.scale))
+    return not runtime.counters.calls.use(key, 1, limit, runtime.clock.now(), 3600)
+
+
+async def create_code(runtime: Runtime, author: ImportedAuthor, user_id: int) -> str:
+    """Return a code that only this person can use. Refuses if the bot must not write now."""
+    code = f"{secrets.randbelow(10**CODE_DIGITS):0{CODE_DIGITS}}"
+    await _store_secret(runtime, author, CODE, _code_hash(runtime, author, user_id, code))
+    return code
+
+
+async def verify_code(runtime: Runtime, author: ImportedAuthor, user_id: int, entered: str) -> None:
+    """Use up a code, or refuse. Only the guesses of the person who asked for the code count."""
+    hash = _code_hash(runtime, author, user_id, "".join(entered.split()))
+    async with runtime.claims.lock:
+        stored = {each.kind: each for each in await runtime.metadata.list_claim_secrets(author.id)}
+        row = stored.get(CODE)
+        if (
+            row is None
+            or row.hash[:_OWNER_BYTES] != hash[:_OWNER_BYTES]
+            or row.guesses >= MAX_GUESSES
+            or row.expires_at_ms <= runtime.wall_ms()
+        ):
+            raise claim_error("secret", "CODE_EXPIRED", "This code has expired. Ask for a new one.")
+        if not hmac.compare_digest(row.hash, hash):
+            await runtime.write([replace(row, guesses=row.guesses + 1)])
+            raise claim_error("secret", "CODE_WRONG", "Wrong code. Check the bot's latest message.")
+        await runtime.write([replace(row, expires_at_ms=0)])
+
+
+async def create_link(
+    runtime: Runtime,
+    author: ImportedAuthor,
+    kind: str,
+    invite_code: str,
+    *,
+    own_invite: bool = False,
+) -> str:
+    """Return a personal link. Its secret stands behind the "#", which browsers never send.
+
+    With `own_invite`, the link ends with `invite_code`, and not with the invitation for everybody.
+    """
+    secret = f"{author.id}-{secrets.token_urlsafe(_RANDOM_LENGTH * 3 // 4)}"
+    if own_invite:
+        secret += invite_code
+    await _store_secret(runtime, author, kind, await _link_hash(runtime, author.guild_id, secret))
+    return f"{invitation_url(runtime, invite_code)}#as={secret}"
+
+
+def invitation_url(runtime: Runtime, invite_code: str) -> str:
+    """Return the address of the page that greets people from the old community."""
+    return f"{runtime.settings.origin}/move/{invite_code}"
+
+
+async def get_invitation_code(runtime: Runtime, origin: ImportOrigin) -> str | None:
+    """Return the code of the invitation for everybody, unless it was revoked."""
+    return await _valid_invite_code(runtime, origin.invite_code)
+
+
+async def _valid_invite_code(runtime: Runtime, code: str | None) -> str | None:
+    try:
+        return code and (await find_invite(runtime, code))[0].code
+    except ApiError:
+        return None
+
+
+async def resolve_link(runtime: Runtime, guild_id: int, secret: str) -> ImportedAuthor | None:
+    """Return the author of a valid personal link for this guild."""
+    id = secret.partition("-")[0]
+    if not (id.isascii() and id.isdecimal() and len(id) < 20 and int(id) <= MAX_ID):
+        return None
+    hash, now = await _link_hash(runtime, guild_id, secret), runtime.wall_ms()
+    for row in await runtime.metadata.list_claim_secrets(int(id)):
+        if row.expires_at_ms > now and hmac.compare_digest(row.hash, hash):
+            found = await runtime.metadata.get_authors(guild_id, [row.author_id])
+            return next((each for each in found if each.state == PRESENT), None)
+    return None
+
+
+async def _store_secret(runtime: Runtime, author: ImportedAuthor, kind: str, hash: bytes) -> None:
+    async with runtime.claims.lock:
+        now, sent_count = runtime.wall_ms(), 0
+        if kind != ADMIN_LINK:
+            rows = await runtime.metadata.list_claim_secrets(author.id)
+            last = next((row for row in rows if row.kind == kind), None)
+            if last is not None and now - last.made_at_ms < BACKOFF_RESET_MS:
+                sent_count = last.made
+                if (
+                    now - last.made_at_ms
+                    < RESEND_BACKOFF_MS[min(sent_count, len(RESEND_BACKOFF_MS)) - 1]
+                ):
+                    raise too_soon_error()
+            if not try_consume_quota(
+                runtime, ("claim messages", author.guild_id, 0), MAX_HOURLY_PER_GUILD
+            ):
+                raise too_soon_error()
+        row = ClaimSecret(
+            author_id=author.id,
+            kind=kind,
+            hash=hash,
+            expires_at_ms=now + SECRET_TTL_MS[kind],
+            made_at_ms=now,
+            made=sent_count + 1,
+        )
+        await runtime.write([row])
+
+
+def too_soon_error() -> ApiError:
+    """Return the refusal of one more message of the bot."""
+    text = "The bot cannot send another message yet. Try again later, or ask an administrator."
+    return claim_error("step", "CODE_TOO_SOON", text)
+
+
+def _code_hash(runtime: Runtime, author: ImportedAuthor, user_id: int, code: str) -> bytes:
+    key, owner = runtime.settings.key, f"{author.id}/{user_id}"
+    digest = keyed_hash(key, "claim code", f"{owner}/{code}".encode(errors="replace"))
+    return keyed_hash(key, "claim code", owner.encode())[:_OWNER_BYTES] + digest
+
+
+async def _link_hash(runtime: Runtime, guild_id: int, secret: str) -> bytes:
+    """Return the hash of a link. It covers the link's invite, so the link ends with that."""
+    code = secret.partition("-")[2][_RANDOM_LENGTH:]
+    if not (code.isascii() and code.isalnum()):
+        origin = await runtime.metadata.get_import_origin(guild_id)
+        code = origin and origin.invite_code
+    text = f"{await _valid_invite_code(runtime, code)}/{secret}"
+    return keyed_hash(runtime.settings.key, "claim link", text.encode(errors="replace"))

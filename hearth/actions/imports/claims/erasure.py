@@ -1,0 +1,97 @@
+"""People who asked for deletion: their removal from imported guilds, and from later imports."""
+
+from hearth.actions.imports.claims.assignment import (
+    build_author_sweep,
+    find_claim,
+    list_pending_claim_rows,
+)
+from hearth.core.commits import Entity
+from hearth.core.imports.authors import ALL_GUILDS, PURGED, build_anonymous_user, hash_author_id
+from hearth.core.imports.claims.models import ANONYMIZED, ERASED, ImportedAuthor, Objection
+from hearth.core.operations import operation
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import SystemUserScope
+
+
+async def withdraw_author(runtime: Runtime, author: ImportedAuthor, state: int) -> None:
+    """Delete an author's name, image and foreign ID; with ERASED also their messages.
+
+    The objection holds for imports of this foreign community only, because anybody can write any
+    ID into an export. The caller holds `runtime.claims.rows`.
+    """
+    if state <= author.state:
+        return
+    metadata = runtime.metadata
+    blank = ImportedAuthor(id=author.id, guild_id=author.guild_id, mark=author.mark, state=state)
+    save: list[Entity] = [
+        blank,
+        build_anonymous_user(author.id, author.guild_id),
+        Objection(mark=author.mark, state=state),
+    ]
+    if state == ERASED:
+        claim = await find_claim(runtime, author)
+        save.append(build_author_sweep(runtime, author, claim and claim.user_id))
+    image = await metadata.asset(f"avatars/{author.id}")
+    delete: list[Entity] = [
+        *([image] if image else []),
+        *await list_pending_claim_rows(runtime, author),
+        *await metadata.list_former_access(author.id),
+        *await metadata.bans_for_users(author.guild_id, [author.id]),
+    ]
+    await runtime.save(save, delete=delete)
+    runtime.claims.wakeup.set()
+
+
+async def apply_objections(runtime: Runtime) -> None:
+    """Withdraw the authors whom a restore or a rollback has brought back."""
+    async with runtime.claims.lock:
+        authors = await runtime.metadata.objecting_authors()
+        states = await runtime.metadata.get_objections([author.mark for author in authors])
+        for author in authors:
+            await withdraw_author(runtime, author, states[author.mark])
+
+
+async def add_global_objection(runtime: Runtime, foreign_id: int) -> int:
+    """Keep a person out of all imports, and erase them. Return the number of their guilds."""
+    key, count = runtime.settings.key, 0
+    async with runtime.claims.lock:
+        await runtime.write(
+            [Objection(mark=hash_author_id(key, ALL_GUILDS, foreign_id), state=ERASED)]
+        )
+        for origin in await runtime.metadata.list_import_origins():
+            id_hash = hash_author_id(key, origin.foreign_id, foreign_id)
+            for author in await runtime.metadata.get_authors_by_hash(origin.guild_id, [id_hash]):
+                count += author.state != ERASED
+                await withdraw_author(runtime, author, ERASED)
+    return count
+
+
+async def remove_objections(runtime: Runtime, foreign_id: int) -> None:
+    """Delete a person's objections: the one for all imports, and those of the imported guilds."""
+    async with runtime.claims.lock:
+        guild_ids = {
+            ALL_GUILDS,
+            PURGED,
+            *(each.foreign_id for each in await runtime.metadata.list_import_origins()),
+        }
+        hashes = (
+            hash_author_id(runtime.settings.key, guild_id, foreign_id) for guild_id in guild_ids
+        )
+        await runtime.write([], [Objection(mark=id_hash, state=ERASED) for id_hash in hashes])
+
+
+@operation(name="withdraw_claimed")
+async def withdraw_claimed_authors(scope: SystemUserScope) -> None:
+    """Treat the authors of a deleted account like the account: nameless, or with `purge` erased.
+
+    An older export of this server has the account's own ID, so that ID gets an objection too.
+    """
+    runtime, user_id = scope.runtime, int(scope.params["user_id"])
+    state = ERASED if scope.params.get("purge") else ANONYMIZED
+    async with runtime.claims.lock:
+        guild_ids = [ALL_GUILDS, PURGED] if state == ERASED else [ALL_GUILDS]
+        hashes = (hash_author_id(runtime.settings.key, guild_id, user_id) for guild_id in guild_ids)
+        await runtime.write([Objection(mark=id_hash, state=state) for id_hash in hashes])
+        for claim in await runtime.metadata.list_user_claims(user_id):
+            for author in await runtime.metadata.get_authors(claim.guild_id, [claim.author_id]):
+                await withdraw_author(runtime, author, state)

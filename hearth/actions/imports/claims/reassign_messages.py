@@ -1,0 +1,186 @@
+"""Makes messages follow claims: rewrites their authors and mentions, or deletes them.
+
+The log has no index by author, so a sweep reads the whole guild once for all waiting changes. A
+sweep can be repeated, and its rows stay until it has ended.
+"""
+
+import asyncio
+import logging
+import time
+from collections.abc import Sequence
+from contextlib import suppress
+from typing import NamedTuple
+
+from msgspec.structs import replace
+
+from hearth.actions.imports.claims.claim_secrets import delete_expired_bot_tokens
+from hearth.actions.imports.claims.erasure import apply_objections
+from hearth.actions.messages.bulk_delete import PAGE_SIZE, delete_with_undo
+from hearth.actions.messages.consumers.journal import throttle_since
+from hearth.actions.messages.render import decode_messages, try_decode_message
+from hearth.actions.messages.undo import undo_lock
+from hearth.actions.threads.purge import ThreadSweep, sweep_threads
+from hearth.core.errors import UNAUTHORIZED, ApiError
+from hearth.core.imports.authors import original_author_id, reattribute, referenced_user_ids
+from hearth.core.imports.claims.models import AuthorSweep
+from hearth.core.messages.events import MessagesRestore
+from hearth.core.messages.log import EntryKind, EntryNotFoundError, LogEntry
+from hearth.core.messages.models import Message
+from hearth.core.messages.record import encode_record
+from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.maintenance import redact
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import GuildScope
+
+logger = logging.getLogger(__name__)
+
+READ_BATCH_SIZE = 400
+"""Messages that are read in one step, which takes about a millisecond."""
+
+RETRY_DELAY_S, IDLE_INTERVAL_S = 30.0, 3600.0
+"""Time before the next round: after a failure, and without any change."""
+
+
+class ReassignmentPlan(NamedTuple):
+    """The account or None for each author that has changed, and the erased ones among them."""
+
+    claimers: dict[int, int | None]
+    erased: set[int]
+
+
+async def run_author_sweeps(runtime: Runtime) -> None:
+    """Sweep whenever a claim changes, until cancelled. Delete expired bot tokens on the way."""
+    waiting, is_first = runtime.claims.wakeup, True
+    while True:
+        waiting.clear()
+        pause_s = IDLE_INTERVAL_S
+        try:
+            await delete_expired_bot_tokens(runtime)
+            if is_first:
+                await apply_objections(runtime)
+                is_first = False
+            await sweep_all(runtime)
+        except ApiError as exc:
+            logger.warning("messages not moved to their authors reason=%s", exc)
+            pause_s = RETRY_DELAY_S
+        except Exception:
+            logger.exception("messages not moved to their authors")
+            pause_s = RETRY_DELAY_S
+        with suppress(TimeoutError):
+            async with asyncio.timeout(pause_s):
+                await waiting.wait()
+
+
+async def sweep_all(runtime: Runtime) -> None:
+    """Bring the messages of all guilds in line with the changes so far."""
+    for guild_id in dict.fromkeys(
+        each.guild_id for each in await runtime.metadata.list_author_sweeps()
+    ):
+        await dispatch(runtime, OPERATIONS["sweep_authors"], SYSTEM, {"guild_id": guild_id})
+
+
+@operation(name="sweep_authors")
+async def sweep_authors(scope: GuildScope) -> None:
+    """Move or delete the messages of a guild's authors whose claim or state has changed."""
+    if scope.caller.kind != "system":
+        raise ApiError(UNAUTHORIZED)
+    runtime, metadata, guild_id = scope.runtime, scope.runtime.metadata, scope.guild.id
+    async with runtime.claims.sweep_lock:
+        # A running import ends its page first. Its next pages know of these changes.
+        async with runtime.claims.write_lock(guild_id):
+            sweeps = [
+                each for each in await metadata.list_author_sweeps() if each.guild_id == guild_id
+            ]
+        if not sweeps:
+            return
+        ids = {sweep.author_id for sweep in sweeps}
+        plan = ReassignmentPlan(
+            dict.fromkeys(ids), await metadata.get_erased_author_ids(guild_id, ids)
+        )
+        for claim in await metadata.get_claims(guild_id, ids):
+            plan.claimers[claim.author_id] = claim.user_id
+        await runtime.load_users(claimer for claimer in plan.claimers.values() if claimer)
+        deleted = [each.id for _, each in await metadata.list_deleted_channels(guild_id)]
+        channel_ids = [*(scope.aggregate.snapshot or scope.snapshot).channels, *deleted]
+        for channel_id in dict.fromkeys([*channel_ids, *await metadata.thread_ids(guild_id)]):
+            await _sweep_channel(scope, channel_id, plan)
+        await _sweep_retained(scope, sweeps, plan)
+        await sweep_threads(runtime, guild_id, [*map(ThreadSweep, plan.erased)])
+        for author_id in plan.erased:
+            await redact(metadata.redact_user(author_id, purge=True))
+        await runtime.write([], sweeps)
+
+
+async def _sweep_channel(scope: GuildScope, channel_id: int, plan: ReassignmentPlan) -> None:
+    log, ids, moved = scope.runtime.log, plan.claimers.keys(), False
+    before = (log.last_id(channel_id) or 0) + 1
+    while before > 1:
+        records = await log.page(channel_id, READ_BATCH_SIZE, before=before)
+        started_at = time.monotonic()
+        page = decode_messages(records)
+        found = [each for each in page if not ids.isdisjoint(referenced_user_ids(each))]
+        await throttle_since(started_at)
+        for start in range(0, len(found), PAGE_SIZE):
+            batch = found[start : start + PAGE_SIZE]
+            if erased := [each for each in batch if original_author_id(each) in plan.erased]:
+                await delete_with_undo(scope, channel_id, erased, lambda message: None)
+            moved |= await _reassign(scope, batch, plan)
+        before = page[-1].id if page else 0
+        scope.aggregate.used_at = scope.runtime.clock.now()
+    if moved:
+        # Clients load the channel again. Bots hear nothing, because nobody has edited anything.
+        await scope.runtime.archived_threads.load(scope.aggregate, channel_id)
+        scope.publish([MessagesRestore(channel_id, ())])
+
+
+async def _reassign(scope: GuildScope, messages: Sequence[Message], plan: ReassignmentPlan) -> bool:
+    """Rewrite those messages that differ; return whether there were any."""
+    runtime = scope.runtime
+    posted: list[asyncio.Future[None]] = []
+    try:
+        for message in messages:
+            # Read it again and write it in the same step, so that no edit is lost.
+            current = try_decode_message(runtime.log.get(message.channel_id, message.id))
+            if current is not None and (after := reattribute(current, plan.claimers)) != current:
+                entry = LogEntry(
+                    EntryKind.UPDATE, current.channel_id, current.id, encode_record(after)
+                )
+                posted.append(runtime.append(scope.aggregate, entry))
+    finally:
+        outcomes = await asyncio.gather(*posted, return_exceptions=True)
+    for outcome in outcomes:
+        if outcome is not None and not isinstance(outcome, EntryNotFoundError):
+            raise outcome
+    return bool(posted)
+
+
+async def _sweep_retained(
+    scope: GuildScope, sweeps: Sequence[AuthorSweep], plan: ReassignmentPlan
+) -> None:
+    """Treat the messages that moderators have deleted, and could restore, like the others."""
+    runtime = scope.runtime
+    for user_id in {id for sweep in sweeps for id in (sweep.author_id, sweep.user_id) if id}:
+        after = 0
+        while True:
+            async with undo_lock(scope):
+                page = await runtime.metadata.list_retained_messages_by_author(
+                    user_id, after, PAGE_SIZE
+                )
+                if not page:
+                    break
+                after = page[-1].id
+                for retained in page:
+                    message = try_decode_message(retained.record)
+                    if (
+                        message is None
+                        or await runtime.aggregate_id_of(retained.channel_id) != scope.aggregate.id
+                    ):
+                        continue
+                    if original_author_id(message) in plan.erased:
+                        await runtime.write([], [retained])
+                    elif (current := reattribute(message, plan.claimers)) != message:
+                        moved = replace(
+                            retained, author_id=current.author_id, record=encode_record(current)
+                        )
+                        await runtime.write([moved])

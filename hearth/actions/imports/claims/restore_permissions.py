@@ -1,0 +1,188 @@
+"""Gives a person the roles, overwrites and private threads of the author whom they have claimed."""
+
+from collections.abc import Iterable
+
+from msgspec.structs import replace
+
+from hearth.actions.guilds.channels import overwrite_audits
+from hearth.actions.guilds.roles import role_audit
+from hearth.actions.messages.thread_activity import (
+    MAX_MEMBERS_PER_THREAD,
+    eligible_thread_members,
+    new_thread_members,
+)
+from hearth.core.guilds.channels import MAX_CHANNEL_OVERWRITES, Channel, Overwrite, OverwriteType
+from hearth.core.guilds.events import ChannelUpdate, GuildMemberUpdate
+from hearth.core.guilds.members import Member
+from hearth.core.guilds.models import Snapshot
+from hearth.core.guilds.roles import Role
+from hearth.core.imports.claims.forms import AuthorActionResult
+from hearth.core.imports.claims.models import AuthorClaim, FormerAccess, ImportedAuthor
+from hearth.core.permissions import ALL_PERMISSIONS, P, outranks
+from hearth.core.threads.events import ThreadMembersUpdate
+from hearth.runtime.scopes import GuildScope
+
+
+def get_former_roles(scope: GuildScope, author: ImportedAuthor) -> list[Role]:
+    """Return an author's old roles that still exist and can be given, the highest first."""
+    roles = (scope.snapshot.roles.get(each) for each in {*author.roles} - {scope.guild.id})
+    return sorted((r for r in roles if r and not r.managed), key=lambda role: -role.position)
+
+
+async def apply_denials(scope: GuildScope, author: ImportedAuthor, user_id: int) -> None:
+    """Deny a member what channels denied to an author, in person or through the old roles."""
+    access, snapshot = await scope.runtime.metadata.list_former_access(author.id), scope.snapshot
+    changed = with_denials(snapshot, snapshot.channels.values(), author, access, user_id)
+    await _commit_overwrites(scope, [(snapshot.channels[each.id], each) for each in changed])
+
+
+def with_denials(
+    snapshot: Snapshot,
+    channels: Iterable[Channel],
+    author: ImportedAuthor,
+    access: Iterable[FormerAccess],
+    user_id: int,
+) -> list[Channel]:
+    """Return the channels that an author's denials change. A personal allowance here stays."""
+    member, own = snapshot.members.get(user_id), {each.channel_id: each for each in access}
+    changed: list[Channel] = []
+    for channel in channels:
+        overwrite = _get_overwrite(channel, user_id)
+        denied = (
+            _denied_permissions(snapshot, author, member, channel, own.get(channel.id))
+            & ~overwrite.allow
+        )
+        if denied & ~overwrite.deny:
+            changed.append(
+                _with_overwrite(channel, replace(overwrite, deny=overwrite.deny | denied))
+            )
+    return changed
+
+
+def _denied_permissions(
+    snapshot: Snapshot,
+    author: ImportedAuthor,
+    member: Member | None,
+    channel: Channel,
+    own: FormerAccess | None,
+) -> int:
+    """Return what a channel denied to an author, and the member's roles do not deny already."""
+    old = (snapshot.roles.keys() & author.roles) - {author.guild_id}
+    if any(snapshot.roles[id].permissions & P.ADMINISTRATOR for id in old):
+        return 0
+    allow, deny = own.allow if own else 0, 0
+    for overwrite in channel.overwrites:
+        if member and overwrite.id in member.roles:
+            allow |= overwrite.allow
+        elif overwrite.id in old:
+            allow, deny = allow | overwrite.allow, deny | overwrite.deny
+    return (deny & ~allow | (own.deny & ~own.allow if own else 0)) & ALL_PERMISSIONS
+
+
+def _get_overwrite(channel: Channel, user_id: int) -> Overwrite:
+    overwrites = (overwrite for overwrite in channel.overwrites if overwrite.id == user_id)
+    return next(overwrites, Overwrite(user_id, OverwriteType.MEMBER))
+
+
+def _with_overwrite(channel: Channel, overwrite: Overwrite) -> Channel:
+    others = tuple(each for each in channel.overwrites if each.id != overwrite.id)
+    return replace(
+        channel, overwrites=(*others, overwrite) if overwrite.allow or overwrite.deny else others
+    )
+
+
+async def _commit_overwrites(scope: GuildScope, changed: list[tuple[Channel, Channel]]) -> None:
+    if changed:
+        await scope.commit(
+            save=[updated for _, updated in changed],
+            audit=[entry for pair in changed for entry in overwrite_audits(scope, *pair)],
+            events=[ChannelUpdate(updated) for _, updated in changed],
+        )
+
+
+async def restore_permissions(
+    scope: GuildScope, author: ImportedAuthor, claim: AuthorClaim
+) -> AuthorActionResult:
+    """Give what the caller may give, and name the rest. The caller is an administrator."""
+    scope.require(P.MANAGE_ROLES)
+    member, result = scope.get_member(claim.user_id), AuthorActionResult()
+    access = await scope.runtime.metadata.list_former_access(author.id)
+    roles: list[Role] = []
+    for role in get_former_roles(scope, author):
+        if role.id not in member.roles:
+            allowed = scope.member is None or outranks(scope.snapshot, scope.member, role)
+            (result.given if allowed else result.skipped).append(role.name)
+            roles += [role] if allowed else []
+    after = replace(member, roles=tuple(sorted((*member.roles, *(role.id for role in roles)))))
+    channels = _restore_overwrites(scope, author, member, after, access, result)
+    # Separate commits, so that each can be undone like any other. Denials come before the roles,
+    # but those that stood in for a role go only once the member has it.
+    relaxed = [
+        (before, updated)
+        for before, updated in channels
+        if _get_overwrite(before, member.user_id).deny
+        & ~_get_overwrite(updated, member.user_id).deny
+    ]
+    await _commit_overwrites(scope, [pair for pair in channels if pair not in relaxed])
+    if roles:
+        audit = [role_audit(member, roles, [])]
+        await scope.commit(save=[after], audit=audit, events=[GuildMemberUpdate(after)])
+    await _commit_overwrites(scope, relaxed)
+    for each in access:
+        if each.thread:
+            await _rejoin_thread(scope, claim.user_id, each.channel_id, result)
+    await scope.runtime.write([replace(claim, restored=not result.skipped)])
+    return result
+
+
+def _restore_overwrites(
+    scope: GuildScope,
+    author: ImportedAuthor,
+    member: Member,
+    after: Member,
+    access: list[FormerAccess],
+    result: AuthorActionResult,
+) -> list[tuple[Channel, Channel]]:
+    """Return channels before and after they get the old overwrites. Newer overwrites stay."""
+    changed: list[tuple[Channel, Channel]] = []
+    by_channel = {each.channel_id: each for each in access if not each.thread}
+    for channel in scope.snapshot.channels.values():
+        own, overwrite = by_channel.get(channel.id), _get_overwrite(channel, member.user_id)
+        if overwrite.allow or overwrite.deny not in (
+            0,
+            _denied_permissions(scope.snapshot, author, member, channel, own),
+        ):
+            continue
+        if (
+            own
+            and overwrite not in channel.overwrites
+            and len(channel.overwrites) >= MAX_CHANNEL_OVERWRITES
+        ):
+            result.skipped.append(f"#{channel.name}")
+            continue
+        deny = _denied_permissions(scope.snapshot, author, after, channel, own) | (
+            own.deny & ALL_PERMISSIONS if own else 0
+        )
+        wanted = replace(overwrite, allow=own.allow & ALL_PERMISSIONS if own else 0, deny=deny)
+        if wanted != overwrite:
+            changed.append((channel, _with_overwrite(channel, wanted)))
+            result.given += [f"#{channel.name}"] if own else []
+    return changed
+
+
+async def _rejoin_thread(
+    scope: GuildScope, user_id: int, thread_id: int, result: AuthorActionResult
+) -> None:
+    await scope.runtime.archived_threads.load(scope.aggregate, thread_id)
+    snapshot = scope.aggregate.snapshot or scope.snapshot
+    thread = snapshot.thread(thread_id)
+    if thread is None or user_id in thread.members:
+        return
+    if len(thread.members) >= MAX_MEMBERS_PER_THREAD or not eligible_thread_members(
+        snapshot, thread.channel, [user_id]
+    ):
+        result.skipped.append(thread.channel.name)
+        return
+    event = ThreadMembersUpdate(thread_id, added=(user_id,))
+    await scope.commit(save=new_thread_members(scope, thread_id, [user_id]), events=[event])
+    result.given.append(thread.channel.name)

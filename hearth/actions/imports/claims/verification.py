@@ -1,0 +1,199 @@
+"""A member's ways to claim an imported author: a code, a personal link, a log-in or a request."""
+
+from hearth.actions.imports.claims import claim_secrets
+from hearth.actions.imports.claims.assignment import (
+    ClaimSubmission,
+    claim_error,
+    load_user_object,
+    require_author,
+    require_origin,
+    require_unclaimed,
+)
+from hearth.actions.imports.claims.claim_secrets import MAX_HOURLY_PER_SENDER, get_bot_token
+from hearth.actions.users.auth import tickets
+from hearth.core.errors import USERS_ONLY, ApiError
+from hearth.core.imports.authors import hash_author_id
+from hearth.core.imports.claims.bot_messages import format_code_message
+from hearth.core.imports.claims.forms import ClaimForm, ClaimOutcome, MyAuthorObject, MyClaimsObject
+from hearth.core.imports.claims.models import DISCORD, PRESENT, ImportedAuthor, ImportOrigin
+from hearth.core.imports.ports import ImportSourceError
+from hearth.core.operations import OPERATIONS, operation
+from hearth.core.rate_limits import Rate
+from hearth.core.users import usernames
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import GuildScope
+
+LOGIN_TIMEOUT_S = 600
+"""Time for a log-in with Discord."""
+
+
+class ClaimantScope(GuildScope):
+    """For members of the guild `guild_id` who are people."""
+
+    def authorize(self) -> None:
+        super().authorize()
+        if self.caller.kind != "user":
+            raise ApiError(USERS_ONLY)
+
+
+def redirect_uri(origin: str) -> str:
+    """Return the page of the client to which Discord sends people back."""
+    return f"{origin}/move/back"
+
+
+@operation("GET", "/guilds/{guild_id}/claims")
+async def list_my_claims(scope: ClaimantScope) -> MyClaimsObject:
+    """Return the imported authors whom the caller has claimed or asked for, and the proofs."""
+    runtime, me, origin = scope.runtime, scope.caller.user_id, await require_origin(scope)
+    claims = await runtime.metadata.list_user_claims(me)
+    moving = {each.author_id for each in await runtime.metadata.list_author_sweeps()}
+    rows = [*claims, *await runtime.metadata.list_user_claim_requests(me)]
+    claimed = {claim.author_id for claim in claims}
+    authors = await runtime.metadata.get_authors(origin.guild_id, (row.author_id for row in rows))
+    return MyClaimsObject(
+        service=origin.service,
+        bot=get_bot_token(runtime, origin) is not None,
+        login=_has_login(runtime, origin),
+        authors=[
+            MyAuthorObject(
+                author=await load_user_object(runtime, author.id),
+                claimed=author.id in claimed,
+                moving=author.id in moving,
+            )
+            for author in authors
+            if author.state == PRESENT
+        ],
+    )
+
+
+@operation("POST", "/guilds/{guild_id}/claims", rate=Rate(15, per=60))
+async def claim_imported_author(scope: ClaimantScope, body: ClaimForm) -> ClaimOutcome:
+    """Take one step towards owning the messages of an imported author. A claim gives no rights."""
+    runtime, origin = scope.runtime, await require_origin(scope)
+    proof: str | None = body.step
+    match body.step:
+        case "start_login":
+            return _start_login(scope, origin)
+        case "send_code":
+            author = await _get_requested_author(scope, body)
+            await _send_code(scope, origin, author)
+            return ClaimOutcome(result="sent", author=await load_user_object(runtime, author.id))
+        case "code":
+            author = await _get_requested_author(scope, body)
+            await claim_secrets.verify_code(runtime, author, scope.caller.user_id, body.secret)
+        case "link":
+            author = await claim_secrets.resolve_link(runtime, origin.guild_id, body.secret)
+            if author is None:
+                text = "This personal link has expired or was used. Ask for a new one."
+                raise claim_error("secret", "LINK_EXPIRED", text)
+        case "login":
+            author = await _finish_login(scope, origin, body)
+        case "request":
+            author, proof = await _get_requested_author(scope, body), None
+    # The guild's lock is taken only now: Discord can be slow.
+    submit, params = OPERATIONS["settle_claim"], {"guild_id": origin.guild_id}
+    response = await dispatch(
+        runtime, submit, scope.caller, params, ClaimSubmission(author.id, proof, body.note)
+    )
+    result = "claimed" if response.value else "requested"
+    return ClaimOutcome(result=result, author=await load_user_object(runtime, author.id))
+
+
+async def find_author_by_username(
+    runtime: Runtime, guild_id: int, username: str
+) -> ImportedAuthor | None:
+    """Return the only author with an old username."""
+    name = usernames.normalize_username(username).removeprefix("@")
+    found = await runtime.metadata.find_authors_by_username(guild_id, name) if name else []
+    return found[0] if len(found) == 1 else None
+
+
+async def _get_requested_author(scope: GuildScope, body: ClaimForm) -> ImportedAuthor:
+    """Return the unclaimed person whom a request names, or refuse."""
+    runtime = scope.runtime
+    if body.author_id is not None:
+        author = await require_author(scope, body.author_id)
+    else:
+        author = await find_author_by_username(runtime, scope.guild.id, body.username)
+    if author is None or (await load_user_object(runtime, author.id)).bot:
+        text = "No single person had this username. Open your profile at one of your old messages."
+        raise claim_error("username", "AUTHOR_NOT_FOUND", text)
+    await require_unclaimed(runtime, author)
+    return author
+
+
+async def _send_code(scope: GuildScope, origin: ImportOrigin, author: ImportedAuthor) -> None:
+    runtime, me = scope.runtime, scope.caller.user_id
+    token = get_bot_token(runtime, origin)
+    if token is None or author.foreign_id is None:
+        raise _unavailable_error()
+    if not claim_secrets.try_consume_quota(runtime, ("claim codes", 0, me), MAX_HOURLY_PER_SENDER):
+        raise claim_secrets.too_soon_error()
+    code = await claim_secrets.create_code(runtime, author, me)
+    username = (await load_user_object(runtime, me)).username
+    text = format_code_message(
+        scope.guild.preferred_locale, runtime.settings.origin, username, code
+    )
+    try:
+        await runtime.imports.discord().send_dm(token, author.foreign_id, text)
+    except ImportSourceError as failed:
+        if failed.reason == "direct_refused":
+            message = "The bot cannot write to you. Allow direct messages in the old community."
+            raise claim_error("step", "CODE_NOT_DELIVERED", message) from None
+        message = "The bot does not work at the moment. Try again later, or ask an administrator."
+        raise claim_error("step", "BOT_FAILED", message) from None
+
+
+def _has_login(runtime: Runtime, origin: ImportOrigin) -> bool:
+    return origin.service == DISCORD and runtime.settings.discord_login is not None
+
+
+def _get_client_credentials(scope: GuildScope, origin: ImportOrigin) -> tuple[str, str]:
+    """Return the client ID and the secret for a log-in, or refuse."""
+    login = scope.runtime.settings.discord_login
+    if login is None or origin.service != DISCORD:
+        raise _unavailable_error()
+    return login
+
+
+def _start_login(scope: GuildScope, origin: ImportOrigin) -> ClaimOutcome:
+    runtime, (client_id, _) = scope.runtime, _get_client_credentials(scope, origin)
+    ticket = tickets.issue(
+        runtime, tickets.session_purpose(scope, "claim"), origin.guild_id, LOGIN_TIMEOUT_S
+    )
+    # The page to which people return reads the guild from the state.
+    state, redirect = f"{origin.guild_id}.{ticket}", redirect_uri(runtime.settings.origin)
+    return ClaimOutcome(
+        result="started", url=runtime.imports.discord().login_url(client_id, redirect, state)
+    )
+
+
+async def _finish_login(scope: GuildScope, origin: ImportOrigin, body: ClaimForm) -> ImportedAuthor:
+    """Return the author who has logged in with Discord, in a log-in that this session began."""
+    runtime, (client_id, secret) = scope.runtime, _get_client_credentials(scope, origin)
+    failed = claim_error(
+        "secret", "LOGIN_FAILED", "The log-in has expired or was refused. Begin again."
+    )
+    ticket = body.state.partition(".")[2]
+    if (
+        tickets.read(runtime, tickets.session_purpose(scope, "claim"), ticket, int)
+        != origin.guild_id
+    ):
+        raise failed
+    redirect = redirect_uri(runtime.settings.origin)
+    try:
+        user = await runtime.imports.discord().identify(client_id, secret, redirect, body.secret)
+    except ImportSourceError:
+        raise failed from None
+    id_hash = hash_author_id(runtime.settings.key, origin.foreign_id, user.id)
+    for author in await runtime.metadata.get_authors_by_hash(origin.guild_id, [id_hash]):
+        if author.state == PRESENT:
+            return author
+    text = "This account was not in the old community. Log in with another one."
+    raise claim_error("secret", "NOT_AN_AUTHOR", text)
+
+
+def _unavailable_error() -> ApiError:
+    text = "This proof is not set up here. Ask an administrator instead."
+    return claim_error("step", "PROOF_NOT_OFFERED", text)

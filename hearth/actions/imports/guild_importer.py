@@ -1,0 +1,250 @@
+"""Brings everything of a community but its messages: roles, channels, people and threads."""
+
+from collections import Counter
+from collections.abc import Container, Sequence
+
+from msgspec import Struct
+from msgspec.structs import replace
+
+from hearth.actions.imports import convert_structure, ledger
+from hearth.actions.imports.authors import AuthorImporter
+from hearth.actions.imports.claims.restore_permissions import with_denials
+from hearth.actions.imports.converter import ImportConverter
+from hearth.actions.imports.job import (
+    ImportJob,
+    can_own_guild,
+    decrypt_bot_token,
+    get_source_service,
+)
+from hearth.actions.imports.throttle import ImportThrottle
+from hearth.core.guilds.channels import Channel, ChannelType
+from hearth.core.guilds.events import ChannelUpdate
+from hearth.core.guilds.models import Snapshot
+from hearth.core.guilds.roles import Role
+from hearth.core.imports.claims.models import AuthorClaim
+from hearth.core.imports.foreign import ForeignChannel, ForeignGuild, ImportLoss
+from hearth.core.imports.models import ImportCounts
+from hearth.core.imports.ports import ImportSource, ImportSourceError
+from hearth.core.imports.progress import merge_losses
+from hearth.core.messages.expressions.emojis import Emoji
+from hearth.core.messages.expressions.stickers import Sticker
+from hearth.runtime.aggregate import Aggregate
+from hearth.runtime.maintenance import finish_purges
+
+MEMBER_COST, THREAD_COST = 4, 2
+"""The work for one member or ban, and for one thread, as numbers of messages."""
+
+
+class ImportTarget(Struct, frozen=True, gc=False):
+    """A channel or thread whose messages come over."""
+
+    id: int
+    name: str
+    parent_id: int | None = None
+    """The channel of a thread."""
+
+
+def without_imported(guild: ForeignGuild, imported: Container[int | None]) -> ForeignGuild:
+    """Return a community without the parts that have come over before."""
+    return replace(
+        guild,
+        roles=[role for role in guild.roles if role.id not in imported],
+        channels=[channel for channel in guild.channels if channel.id not in imported],
+        emojis=[each for each in guild.emojis if each.id not in imported],
+        stickers=[sticker for sticker in guild.stickers if sticker.id not in imported],
+    )
+
+
+def _has_denials(channel: ForeignChannel, guild_id: int) -> bool:
+    return any(
+        overwrite.deny and overwrite.id != guild_id
+        for overwrite in channel.permission_overwrites or ()
+    )
+
+
+class GuildImporter:
+    """The community of an import. Create it with `open`."""
+
+    def __init__(self, job: ImportJob, source: ImportSource, foreign: ForeignGuild) -> None:
+        self.job, self.runtime, self.source = job, job.runtime, source
+        self.foreign = foreign
+        self.converter = ImportConverter(self.runtime, source, foreign.id)
+        self.authors: AuthorImporter
+        self.is_new = False
+        """Whether this round has created the community."""
+        self._imported: dict[str, set[int]] = {}
+        self._recurring: tuple[ImportLoss, ...] = ()
+
+    @classmethod
+    async def open(cls, job: ImportJob, source: ImportSource) -> "GuildImporter":
+        """Read the source's community, and create it here if this is its first import."""
+        runtime, run, foreign = job.runtime, job.run, await source.get_guild()
+        if foreign.id != run.guild_id:
+            raise ImportSourceError("other_community", foreign.name)
+        importer = cls(job, source, foreign)
+        importer._imported = await ledger.load_imported_ids(runtime, foreign.id)
+        # An import enters another one's community only if its check has said so.
+        creators = importer._imported[ledger.GUILD]
+        if not (creators and (run.is_reimport or run.id in creators)):
+            await importer._create()
+        # The bot of another Hearth must never call Discord.
+        token = decrypt_bot_token(runtime, run) if run.address is None else None
+        importer.authors = await AuthorImporter.open(
+            runtime, foreign.id, get_source_service(run), foreign.id, source.read_file, token
+        )
+        return importer
+
+    async def _create(self) -> None:
+        runtime, run, guild_id = self.runtime, self.job.run, self.foreign.id
+        if run.done != ImportCounts() or run.is_reimport:
+            raise ImportSourceError("community_deleted")
+        if run.owner_id is None or not await can_own_guild(runtime, run.owner_id):
+            raise ImportSourceError("owner_deleted")
+        await finish_purges(runtime)
+        entities = await convert_structure.prepare_guild(self.converter, self.foreign, run.owner_id)
+        await runtime.save(
+            [*entities, *ledger.build_entries(guild_id, ledger.GUILD, [run.id])],
+            aggregate_id=guild_id,
+        )
+        self.is_new = True
+
+    async def get_aggregate(self) -> Aggregate:
+        """Return the community's aggregate. Raises `ImportSourceError` if it was deleted."""
+        aggregate = await self.runtime.load_aggregate(self.foreign.id)
+        if aggregate.snapshot is None:
+            raise ImportSourceError("community_deleted")
+        return aggregate
+
+    def incomplete_message_ids(self, channel_id: int) -> list[int]:
+        """Return the messages of a channel whose files a bot has not all got, ascending."""
+        return sorted(self._imported.get(ledger.gap_kind(channel_id), ()))
+
+    def take_conversion_losses(self) -> list[ImportLoss]:
+        """Return what the conversion has left out since the last call."""
+        lost, self.authors.failed_avatars = self.authors.failed_avatars, 0
+        images = [ImportLoss(reason="profile_picture_lost", count=lost)] if lost else []
+        return [*self.converter.take_losses(), *images]
+
+    def add_recurring_losses(self, losses: Sequence[ImportLoss]) -> None:
+        """Note losses that belong to no message. The next round meets them again."""
+        if losses:
+            self._recurring = merge_losses(self._recurring, losses)
+
+    def collect_recurring_losses(self) -> tuple[ImportLoss, ...]:
+        """Return all such losses of this round. Call it only while no channel is copied."""
+        self.add_recurring_losses([*self.source.take_losses(), *self.take_conversion_losses()])
+        return self._recurring
+
+    async def import_structure(self) -> list[ImportTarget]:
+        """Bring new roles, channels, emojis and stickers. Return the imported channels."""
+        imported = self._imported[ledger.PART]
+        self.converter.own_emoji_ids = {*imported, *(each.id for each in self.foreign.emojis)}
+        new = [channel for channel in self.foreign.channels if channel.id not in imported]
+        opened = self.job.run.open_channels
+        foreign = without_imported(self.foreign, imported)
+        build_change = await convert_structure.prepare_structure(
+            self.converter, foreign, opened=opened
+        )
+        await self._commit(build_change, ledger.PART)
+        await self._import_access(self.foreign.channels, new, imported)
+        if denying := [
+            each.id for each in new if each.id in imported and _has_denials(each, foreign.id)
+        ]:
+            snapshot = (await self.get_aggregate()).snapshot
+            for user_id in list(snapshot.members if snapshot else ()):
+                for claim in await self.runtime.metadata.list_user_claims(user_id):
+                    await self._apply_denials(claim, denying)
+        channels = {
+            channel.id: channel for channel in self.foreign.channels if channel.id in imported
+        }
+        return [ImportTarget(channel.id, channel.name) for channel in channels.values()]
+
+    async def import_members(self, throttle: ImportThrottle) -> int:
+        """Remember the members and the bans. Return the number of members."""
+        members = 0
+        async for page in self.source.iter_members():
+            async for batch in throttle.batches(page, MEMBER_COST):
+                await self.authors.import_members(batch)
+            members += len(page)
+        async for bans in self.source.iter_bans():
+            async for banned in throttle.batches(bans, MEMBER_COST):
+                await self.authors.import_bans(banned)
+        return members
+
+    async def import_threads(self, throttle: ImportThrottle) -> list[ImportTarget]:
+        """Bring new threads and forum posts. Return the imported ones."""
+        imported, targets = self._imported[ledger.THREAD], dict[int, ImportTarget]()
+        async for page in self.source.iter_threads():
+            new = [each for each in page if each.id not in imported]
+            async for batch in throttle.batches(new, THREAD_COST):
+                build_change = await convert_structure.prepare_threads(
+                    self.converter, batch, self.authors.resolve
+                )
+                await self._commit(build_change, ledger.THREAD)
+            await self._import_access(page, new, imported)
+            targets |= {
+                e.id: ImportTarget(e.id, e.name, e.parent_id) for e in page if e.id in imported
+            }
+        return list(targets.values())
+
+    async def _import_access(
+        self, channels: Sequence[ForeignChannel], new: Sequence[ForeignChannel], imported: set[int]
+    ) -> None:
+        """Remember who had access. Until a first import is through, a crash may have lost that."""
+        run = self.job.run
+        is_first = run.fetched_at_ms is None and not run.is_reimport
+        await self.authors.import_access(
+            [e for e in (channels if is_first else new) if e.id in imported]
+        )
+
+    async def _apply_denials(self, claim: AuthorClaim, channel_ids: Sequence[int]) -> None:
+        """Give new channels their denials for an author who was claimed before they came."""
+        authors = await self.runtime.metadata.get_authors(self.foreign.id, [claim.author_id])
+        access = await self.runtime.metadata.list_former_access(claim.author_id)
+
+        def build_change(snapshot: Snapshot) -> convert_structure.ImportChange:
+            channels = filter(None, map(snapshot.channels.get, channel_ids))
+            changed = with_denials(snapshot, channels, authors[0], access, claim.user_id)
+            return convert_structure.ImportChange(
+                save=[*changed], events=[*map(ChannelUpdate, changed)]
+            )
+
+        if authors:
+            await self._commit(build_change, ledger.GUILD)
+
+    async def _commit(self, build_change: convert_structure.ChangeBuilder, kind: str) -> None:
+        """Commit new things together with their entries in the ledger."""
+        aggregate = await self.get_aggregate()
+        busy = aggregate.call_state
+        busy.calls += 1
+        try:
+            async with busy.lock:
+                if aggregate.snapshot is None:
+                    raise ImportSourceError("community_deleted")
+                change = build_change(aggregate.snapshot)
+                if not (change.save or change.beside):
+                    return
+                types = Counter(type(each) for each in change.save)
+                done = ImportCounts(threads=len(change.ids))
+                if kind == ledger.PART:
+                    done = ImportCounts(
+                        channels=sum(
+                            isinstance(each, Channel) and each.type != ChannelType.GUILD_CATEGORY
+                            for each in change.save
+                        ),
+                        roles=types[Role],
+                        emojis=types[Emoji],
+                        stickers=types[Sticker],
+                    )
+                run = self.job.with_progress(done=done, repeated=self.collect_recurring_losses())
+                beside = [
+                    *change.beside,
+                    *ledger.build_entries(aggregate.id, kind, change.ids),
+                    run,
+                ]
+                await self.runtime.commit(aggregate, change.save, [], change.events, beside)
+                self.job.run = run
+                self._imported[kind].update(change.ids)
+        finally:
+            busy.calls -= 1
+            aggregate.release_if_idle()

@@ -1,0 +1,127 @@
+"""The stored record of one import, while a task works on it."""
+
+import asyncio
+import secrets
+from collections.abc import AsyncGenerator, Iterable, Sequence
+from contextlib import asynccontextmanager
+from typing import Any
+
+from msgspec.structs import replace
+
+from hearth.core.commits import Entity
+from hearth.core.encryption import NONCE_BYTES, seal, unseal
+from hearth.core.imports.foreign import ImportLoss
+from hearth.core.imports.models import ImportCounts, ImportRun, SourceSpec
+from hearth.core.imports.ports import ImportSource, ImportSourceError
+from hearth.core.imports.progress import add_counts, merge_losses
+from hearth.core.users.auth.models import ACTIVE
+from hearth.runtime.runtime import Runtime
+
+_KEY_PURPOSE = "import token"
+
+
+def encrypt_bot_token(runtime: Runtime, token: str) -> bytes:
+    """Return a bot's token as it is stored."""
+    return seal(
+        runtime.settings.key, _KEY_PURPOSE, token.encode(), secrets.token_bytes(NONCE_BYTES)
+    )
+
+
+def decrypt_bot_token(runtime: Runtime, run: ImportRun) -> str | None:
+    """Return the token of an import's bot, or None if it is no longer stored."""
+    plain = None if run.token is None else unseal(runtime.settings.key, _KEY_PURPOSE, run.token)
+    return None if plain is None else plain.decode()
+
+
+def get_source_service(run: ImportRun) -> str:
+    """Return the service that the IDs of an import's source belong to."""
+    if run.address is not None:
+        return "hearth"
+    return "discord" if run.kind == "dce" else run.kind
+
+
+async def can_own_guild(runtime: Runtime, user_id: int) -> bool:
+    """Return whether a user is a person with an active account."""
+    users, account = (
+        await runtime.metadata.users([user_id]),
+        await runtime.metadata.account(user_id),
+    )
+    return bool(users) and not users[0].bot and (account is None or account.disabled == ACTIVE)
+
+
+@asynccontextmanager
+async def closing_source(source: ImportSource) -> AsyncGenerator[ImportSource]:
+    """Close a source after the block."""
+    try:
+        yield source
+    finally:
+        await source.close()
+
+
+class ImportJob:
+    """An import as it is stored. Only its task changes it, and steps end that task first."""
+
+    def __init__(self, runtime: Runtime, run: ImportRun) -> None:
+        self.runtime = runtime
+        self.run = run
+        self._save_lock = asyncio.Lock()
+        self._saved_at = runtime.clock.now()
+
+    async def open_source(self) -> ImportSource:
+        """Return the import's source, which the caller closes. Raises `ImportSourceError`."""
+        run = self.run
+        token = decrypt_bot_token(self.runtime, run)
+        if token is None and run.kind == "discord":
+            raise ImportSourceError("token_missing")
+        spec = SourceSpec(
+            kind=run.kind,
+            path=run.path,
+            address=run.address,
+            guild_id=run.source_guild_id,
+            token=token or "",
+        )
+        return await self.runtime.imports.open_source(spec)
+
+    async def save(
+        self,
+        entities: Sequence[Entity] = (),
+        *,
+        done: ImportCounts = ImportCounts(),  # noqa: B008 - it is frozen
+        read: int = 0,
+        losses: Iterable[ImportLoss] = (),
+        repeated: Iterable[ImportLoss] = (),
+        **fields: Any,
+    ) -> None:
+        """Store progress in one transaction with `entities`. `merge_losses` explains `repeated`."""
+        async with self._save_lock:
+            run = self.with_progress(
+                done=done, read=read, losses=losses, repeated=repeated, **fields
+            )
+            await self.runtime.write([*entities, run])
+            self.run = run
+
+    def with_progress(
+        self,
+        *,
+        done: ImportCounts,
+        read: int = 0,
+        losses: Iterable[ImportLoss] = (),
+        repeated: Iterable[ImportLoss] = (),
+        **fields: Any,
+    ) -> ImportRun:
+        """Return the record with more progress, for a caller that stores it."""
+        run, now = self.run, self.runtime.clock.now()
+        worked_ms, self._saved_at = int((now - self._saved_at) * 1000), now
+        report = run.losses
+        if losses := list(losses):
+            report = merge_losses(report, losses)
+        if repeated := list(repeated):
+            report = merge_losses(report, repeated, repeated=True)
+        return replace(
+            run,
+            done=add_counts(run.done, done),
+            messages_read=run.messages_read + read,
+            losses=report,
+            worked_ms=run.worked_ms + (worked_ms if run.phase else 0),
+            **fields,
+        )

@@ -1,0 +1,114 @@
+"""The work of a running import. One round brings everything that is new at the source."""
+
+import asyncio
+
+from hearth.actions.imports import ledger
+from hearth.actions.imports.channel_importer import ChannelImporter
+from hearth.actions.imports.guild_importer import GuildImporter, ImportTarget
+from hearth.actions.imports.job import ImportJob, closing_source
+from hearth.actions.imports.throttle import ImportThrottle
+from hearth.core.imports.models import ImportCounts, ImportStatus
+from hearth.core.imports.ports import ImportSource, ImportSourceError
+
+MAX_CONCURRENT_CHANNELS = 4
+"""Channels that are read at the same time with a bot. Each channel has its own rate limit."""
+
+TRANSIENT_ERRORS = frozenset(
+    {"source_unreachable", "source_blocked", "source_strange", "rate_limited", "pages_missing"}
+)
+"""Failures after which an import that follows its source tries again by itself."""
+
+
+async def run_import(job: ImportJob) -> None:
+    """Do one round, or rounds without end while the import follows. Raises `ImportSourceError`."""
+    throttle, is_first = ImportThrottle(job.runtime), True
+    async with closing_source(await job.open_source()) as source:
+        while True:
+            try:
+                await _sync_once(job, source, throttle, is_first=is_first)
+                is_first = False
+            except ImportSourceError as failure:
+                if (
+                    job.run.state != ImportStatus.FOLLOWING
+                    or failure.reason not in TRANSIENT_ERRORS
+                ):
+                    raise
+                await job.save(phase="", reason=failure.reason)
+            if not job.run.follow:
+                return
+            await asyncio.sleep(job.runtime.imports.follow_interval_s)
+
+
+async def _sync_once(
+    job: ImportJob, source: ImportSource, throttle: ImportThrottle, *, is_first: bool
+) -> None:
+    started_ms = job.runtime.wall_ms()
+    throttle.require_disk_space()
+    await job.save(phase="structure")
+    importer = await GuildImporter.open(job, source)
+    targets = await importer.import_structure()
+    if job.run.state == ImportStatus.RUNNING:
+        await job.save(phase="members")
+        members = await importer.import_members(throttle)
+        if not job.run.is_reimport:  # A later run cannot tell which members are new.
+            await job.save(done=ImportCounts(members=max(members - job.run.done.members, 0)))
+    await job.save(phase="threads")
+    targets += await importer.import_threads(throttle)
+    if is_first and not importer.is_new:
+        await ledger.record_modified_messages(job.runtime, {target.id for target in targets})
+    await job.save(phase="messages", repeated=importer.collect_recurring_losses())
+    await _import_messages(importer, throttle, targets, revisit=is_first and job.run.is_reimport)
+    await throttle.wait_until_indexed()
+    follows = job.run.follow
+    await job.save(
+        repeated=importer.collect_recurring_losses(),
+        state=(ImportStatus.FOLLOWING if follows else ImportStatus.DONE).value,
+        token=job.run.token if follows else None,
+        phase="",
+        channel="",
+        reason="",
+        fetched_at_ms=started_ms,
+    )
+
+
+async def _import_messages(
+    importer: GuildImporter, throttle: ImportThrottle, targets: list[ImportTarget], *, revisit: bool
+) -> None:
+    job = importer.job
+    cursors, pending = await _load_cursors(job), iter(targets)
+
+    async def import_channels() -> None:
+        for target in pending:
+            await asyncio.sleep(0)  # Thousands of threads without news need no other wait.
+            gaps = importer.incomplete_message_ids(target.id) if revisit else []
+            await ChannelImporter(importer, throttle, target).run(cursors.get(target.id, 0), gaps)
+
+    tasks = [
+        asyncio.create_task(import_channels())
+        for _ in range(MAX_CONCURRENT_CHANNELS if job.run.token else 1)
+    ]
+    try:
+        await asyncio.wait(tasks, return_when=asyncio.FIRST_EXCEPTION)
+    finally:
+        for task in tasks:
+            task.cancel()
+        outcomes = await asyncio.gather(*tasks, return_exceptions=True)
+    for outcome in outcomes:
+        if isinstance(outcome, Exception):
+            raise outcome
+
+
+async def _load_cursors(job: ImportJob) -> dict[int, int]:
+    """Return the ID after which each channel goes on.
+
+    A bot has seen every message up to there, also in earlier runs. Files may have had gaps.
+    """
+    metadata, run = job.runtime.metadata, job.run
+    cursors: dict[int, int] = {}
+    for each in await metadata.list_import_runs():
+        if each.id == run.id or (
+            each.kind == run.kind == "discord" and each.guild_id == run.guild_id
+        ):
+            for cursor in await metadata.list_import_cursors(each.id):
+                cursors[cursor.channel_id] = max(cursor.last_id, cursors.get(cursor.channel_id, 0))
+    return cursors

@@ -1,0 +1,130 @@
+"""The tasks of imports. The stored state decides their work, so any owner process can go on."""
+
+import asyncio
+import logging
+from contextlib import suppress
+
+from hearth.actions.imports.job import ImportJob
+from hearth.actions.imports.preflight import run_preflight
+from hearth.actions.imports.sync import run_import
+from hearth.actions.imports.undo import undo_import
+from hearth.actions.operator.alerts import raise_alert
+from hearth.core.errors import STORAGE_FULL, ApiError
+from hearth.core.ids import created_ms
+from hearth.core.imports.models import BUSY_STATES, DRAFT_STATES, ImportRun, ImportStatus
+from hearth.core.imports.ports import ImportSourceError
+from hearth.core.imports.progress import sanitize_subject
+from hearth.core.imports.reasons import describe_reason
+from hearth.core.ports.errors import StorageFullError, StorageUnavailableError
+from hearth.runtime.runtime import Runtime
+
+logger = logging.getLogger(__name__)
+
+ALERT_KEY = "import"
+"""The key of the alert about a stopped import."""
+
+DRAFT_TTL_MS = 24 * 3_600_000
+"""Time after which a check that nobody has started is deleted, with its token."""
+
+CLEANUP_INTERVAL_S = 3600.0
+
+RETRY_DELAY_S = 5.0
+"""Pause before the next attempt, while a storage server is away."""
+
+
+async def supervise_imports(runtime: Runtime) -> None:
+    """Go on with interrupted imports, and delete old checks. The tasks end with this one."""
+    runtime.imports.has_indexer = True
+    try:
+        while True:
+            pause_s = CLEANUP_INTERVAL_S
+            try:
+                await _reconcile(runtime)
+            except (ApiError, StorageFullError):
+                pause_s = RETRY_DELAY_S
+            await asyncio.sleep(pause_s)
+    finally:
+        await stop_import_tasks(runtime)
+
+
+async def _reconcile(runtime: Runtime) -> None:
+    async with runtime.imports.lock:
+        for run in await runtime.metadata.list_import_runs():
+            if run.state in DRAFT_STATES and created_ms(run.id) < runtime.wall_ms() - DRAFT_TTL_MS:
+                await stop_import_task(runtime, run.id)
+                await runtime.write([], [run])
+            else:
+                start_import_task(runtime, run)
+
+
+def start_import_task(runtime: Runtime, run: ImportRun) -> None:
+    """Start the task of a busy import, unless it has one."""
+    tasks = runtime.imports.tasks
+    if run.state in BUSY_STATES and run.id not in tasks:
+        tasks[run.id] = runtime.tasks.start(
+            _run_with_retry(runtime, run.id), name=f"import-{run.id}"
+        )
+        tasks[run.id].add_done_callback(lambda _: tasks.pop(run.id))
+
+
+async def stop_import_task(runtime: Runtime, import_id: int) -> None:
+    """End the task of an import. Its progress is stored afterwards."""
+    if (task := runtime.imports.tasks.get(import_id)) is not None:
+        task.cancel()
+        await asyncio.wait([task])
+
+
+async def stop_import_tasks(runtime: Runtime) -> None:
+    """End the tasks of all imports. They go on at the next start."""
+    await asyncio.gather(*(stop_import_task(runtime, task) for task in list(runtime.imports.tasks)))
+
+
+async def _run_with_retry(runtime: Runtime, import_id: int) -> None:
+    """Work until the import is no longer busy. Each attempt begins with the stored record."""
+    while True:
+        with suppress(ApiError, StorageFullError):
+            run = await runtime.metadata.get_import_run(import_id)
+            if (
+                run is None
+                or run.state not in BUSY_STATES
+                or await _attempt(ImportJob(runtime, run))
+            ):
+                return
+        await asyncio.sleep(RETRY_DELAY_S)
+
+
+async def _attempt(job: ImportJob) -> bool:
+    """Do an import's work, or store why it stops. Return False if another attempt must follow."""
+    state, subject = job.run.state, ""
+    try:
+        await {ImportStatus.CHECKING: run_preflight, ImportStatus.UNDOING: undo_import}.get(
+            ImportStatus(state), run_import
+        )(job)
+    except ImportSourceError as failure:
+        reason, subject = failure.reason, sanitize_subject(failure.subject)
+    except Exception as error:
+        if isinstance(error, StorageUnavailableError) or isinstance(
+            error.__cause__, StorageUnavailableError
+        ):
+            return False
+        if isinstance(error, StorageFullError) or getattr(error, "error", None) is STORAGE_FULL:
+            reason = "disk_full"
+        else:
+            reason = "fault"
+            logger.exception("import failed id=%d", job.run.id)
+    else:
+        logger.info("import ended id=%d state=%s", job.run.id, job.run.state)
+        return True
+    logger.warning("import stopped id=%d reason=%s", job.run.id, reason)
+    if state == ImportStatus.UNDOING:
+        return False
+    if state == ImportStatus.CHECKING:
+        await job.save(state=ImportStatus.FAILED.value, reason=reason, subject=subject, token=None)
+    else:
+        token = None if reason == "community_deleted" else job.run.token
+        await job.save(
+            state=ImportStatus.STOPPED.value, reason=reason, subject=subject, token=token
+        )
+        text = f"The import {job.run.id} has stopped. {describe_reason(reason)}"
+        await raise_alert(job.runtime, ALERT_KEY, text, "Resume, finish or undo the import.")
+    return True

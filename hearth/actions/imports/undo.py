@@ -1,0 +1,62 @@
+"""Undoes an import: deletes its community, with messages, files and unclaimed authors."""
+
+from hearth.actions.imports.job import ImportJob
+from hearth.actions.imports.ledger import get_creating_import_id, load_imported_message_ids
+from hearth.actions.messages.consumers import search
+from hearth.actions.messages.render import decode_messages
+from hearth.core.errors import UNKNOWN_GUILD, ApiError
+from hearth.core.imports.forms import ImportUndoPreview
+from hearth.core.imports.models import ImportRun, ImportStatus
+from hearth.core.operations import OPERATIONS, OPERATOR
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.maintenance import finish_purges
+from hearth.runtime.runtime import Runtime
+
+MAX_COUNTED_MESSAGES = 100_000
+"""Messages of people after which the preview of an undo stops counting."""
+
+
+async def undo_import(job: ImportJob) -> None:
+    """Delete the community of an import. A repetition after a crash goes on with the rest."""
+    runtime, run = job.runtime, job.run
+    if (guild_id := await _get_created_guild_id(runtime, run)) is not None:
+        try:
+            await dispatch(runtime, OPERATIONS["delete_guild"], OPERATOR, {"guild_id": guild_id})
+        except ApiError as exc:
+            if exc.error is not UNKNOWN_GUILD:  # Its owner was faster.
+                raise
+    # The same IDs can come again, so nothing of them may be left when the undo ends.
+    await finish_purges(runtime)
+    if runtime.search.index is not None:
+        await search.prune_deleted_channels(runtime)
+    await job.save(state=ImportStatus.UNDONE.value, phase="", channel="", reason="", subject="")
+
+
+async def _get_created_guild_id(runtime: Runtime, run: ImportRun) -> int | None:
+    """Return the community of an import, if it exists and this import has created it."""
+    return run.guild_id if await get_creating_import_id(runtime, run) == run.id else None
+
+
+async def count_added_since_import(runtime: Runtime, run: ImportRun) -> ImportUndoPreview:
+    """Count the members and messages that people have added to an import's community."""
+    guild_id = await _get_created_guild_id(runtime, run)
+    snapshot = None if guild_id is None else (await runtime.load_aggregate(guild_id)).snapshot
+    if guild_id is None or snapshot is None:
+        return ImportUndoPreview(members=0, messages=0, exact=True)
+    runs = await runtime.metadata.list_import_runs()
+    starts = [run.id for run in runs if run.guild_id == guild_id and run.started_at_ms]
+    messages = 0
+    for channel_id in [*snapshot.channels, *await runtime.metadata.thread_ids(guild_id)]:
+        after = min(starts, default=0)
+        while messages < MAX_COUNTED_MESSAGES and (runtime.log.last_id(channel_id) or 0) > after:
+            page = decode_messages(await runtime.log.page(channel_id, 500, after=after))
+            if not (ids := {each.id for each in page}):
+                break
+            messages += len(
+                ids - await load_imported_message_ids(runtime, channel_id, min(ids), max(ids))
+            )
+            after = max(ids)
+    members = len(snapshot.members) - 1
+    return ImportUndoPreview(
+        members=members, messages=messages, exact=messages < MAX_COUNTED_MESSAGES
+    )

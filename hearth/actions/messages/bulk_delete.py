@@ -1,0 +1,119 @@
+"""Deletes many messages at once: chosen ones, or those that a search of a channel finds."""
+
+import asyncio
+from collections.abc import Awaitable, Callable, Sequence
+from typing import TypeVar
+
+from hearth.actions.messages.consumers.unread import catch_up
+from hearth.actions.messages.files.attachments import delete_files
+from hearth.actions.messages.messages import delete_messages
+from hearth.actions.messages.render import decode_messages, get_messages
+from hearth.actions.messages.undo import UndoActionResolver, begin_deletion, retain_for_undo
+from hearth.core.errors import MESSAGE_TOO_OLD, SYSTEM_MESSAGE, ApiError
+from hearth.core.guilds.audit_log import AuditAction
+from hearth.core.ids import created_ms
+from hearth.core.messages.models import UNDELETABLE_TYPES, BulkDelete, Message
+from hearth.core.operations import operation
+from hearth.core.permissions import P
+from hearth.core.rate_limits import Rate
+from hearth.runtime.rollback import best_effort
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import AuditDraft, GuildScope, MessageScope
+
+T = TypeVar("T")
+
+PAGE_SIZE = 100
+"""Messages that are read at a time. One event names at most as many deleted ones."""
+
+MAX_BULK_DELETE_AGE_MS = 14 * 24 * 3_600_000
+"""Maximum age for bulk deletion. Older messages must be deleted one by one."""
+
+
+@operation(
+    "POST",
+    "/channels/{channel_id}/messages/bulk-delete",
+    needs=P.MANAGE_MESSAGES,
+    rate=Rate(5, per=5),
+)
+async def bulk_delete_messages(scope: MessageScope, body: BulkDelete) -> None:
+    """Delete 2 to 100 messages of the last two weeks. Missing messages are ignored."""
+    runtime = scope.runtime
+    oldest_ms = runtime.wall_ms() - MAX_BULK_DELETE_AGE_MS
+    if any(created_ms(message_id) < oldest_ms for message_id in body.messages):
+        raise ApiError(MESSAGE_TOO_OLD)
+    found = get_messages(scope, body.messages)
+    if any(message.type in UNDELETABLE_TYPES for message in found):
+        raise ApiError(SYSTEM_MESSAGE)
+    action_of = begin_deletion(scope, AuditAction.MESSAGE_BULK_DELETE, scope.channel.id)
+    deleted_ids = await run_shielded(
+        runtime, delete_with_undo(scope, scope.channel.id, found, action_of)
+    )
+    if deleted_ids:
+        options = {"count": str(len(deleted_ids))}
+        with best_effort("audit entry"):
+            await scope.write_audit(
+                AuditDraft(AuditAction.MESSAGE_BULK_DELETE, scope.channel.id, options=options)
+            )
+
+
+async def run_shielded(runtime: Runtime, work: Awaitable[T]) -> T:
+    """Return the result of work that goes on if the caller disconnects: readers must hear of it."""
+
+    async def run() -> T | ApiError:
+        try:
+            return await work
+        except ApiError as exc:
+            return exc
+
+    result = await asyncio.shield(runtime.tasks.start(run(), name="many-messages"))
+    if isinstance(result, ApiError):
+        raise result
+    return result
+
+
+async def delete_with_undo(
+    scope: GuildScope, channel_id: int, messages: Sequence[Message], action_of: UndoActionResolver
+) -> list[int]:
+    """Delete messages like `delete_messages`, with their files, and keep copies for an undo."""
+    if messages:  # The readers of an archived thread hear of it too.
+        await scope.runtime.archived_threads.load(scope.aggregate, channel_id)
+    async with retain_for_undo(scope, messages, action_of) as to_delete:
+        deleted_ids = await delete_messages(
+            scope, channel_id, [message.id for message in to_delete]
+        )
+        files = [
+            file
+            for message in to_delete
+            if message.id in deleted_ids
+            for file in message.attachments
+        ]
+        await delete_files(scope.runtime, files)
+    return deleted_ids
+
+
+async def channels_active_since(scope: GuildScope, oldest: int) -> list[int]:
+    """Return the channels and threads, also deleted ones, that may have IDs from `oldest` on."""
+    await catch_up(scope.runtime)  # The counters of threads tell which of them have new messages.
+    metadata, guild_id, snapshot = scope.runtime.metadata, scope.guild.id, scope.snapshot
+    archived = await metadata.thread_ids(guild_id, sent_after=oldest - 1)
+    deleted = [channel.id for _, channel in await metadata.list_deleted_channels(guild_id)]
+    return [*dict.fromkeys([*snapshot.channels, *snapshot.threads, *archived, *deleted])]
+
+
+async def sweep_channel(
+    scope: GuildScope,
+    channel_id: int,
+    oldest: int,
+    should_delete: Callable[[Message], bool],
+    action_of: UndoActionResolver,
+) -> int:
+    """Delete the `should_delete` messages with IDs from `oldest` on; return their number."""
+    log, count = scope.runtime.log, 0
+    last = log.last_id(channel_id)
+    before = 0 if last is None else last + 1
+    while before > oldest:
+        page = decode_messages(await log.page(channel_id, PAGE_SIZE, before=before))
+        found = [message for message in page if message.id >= oldest and should_delete(message)]
+        count += len(await delete_with_undo(scope, channel_id, found, action_of))
+        before = page[-1].id if page else 0
+    return count

@@ -1,0 +1,191 @@
+"""Follows the journal from a cursor. After a crash, some rows are processed again."""
+
+import asyncio
+import logging
+import time
+from collections.abc import AsyncIterator, Awaitable, Callable, Container, Iterable
+from operator import itemgetter
+
+from hearth.actions.messages.render import decode_messages
+from hearth.core.commits import Entity
+from hearth.core.messages.log import EntryKind, JournalRow
+from hearth.core.messages.models import Message
+from hearth.core.ports.errors import StorageFullError
+from hearth.runtime.runtime import Runtime
+
+logger = logging.getLogger(__name__)
+
+MAX_BATCH_ROWS = 1_000
+MAX_BATCH_ENTRIES = 1_000
+"""Maximum entries in one step. A single row may have more, up to 1,024."""
+
+MAX_SCANNED_ENTRIES = 10_000
+"""Maximum entries that one step reads, with the imported ones that it leaves out."""
+
+CHUNK_ENTRIES = 200
+"""Entries that can be read, or sorted by their kind, without a noticeable pause."""
+
+ENTRIES_PER_YIELD = 25
+"""Entries that are processed before the event loop gets its turn."""
+
+BATCH_DELAY_S = 1.0
+"""Pause between two rounds, so that new entries are processed together."""
+
+MAX_RETRY_DELAY_S = 4.0
+"""Pause after several failures because of storage."""
+
+MAX_DRAIN_ROUNDS = 20
+"""Limits `drain` on a busy server, whose journal never ends."""
+
+_IMPORT = int(EntryKind.IMPORT)
+_kind = itemgetter(0)
+
+MessageKey = tuple[int, int]
+"""The IDs of a channel and of a message."""
+
+Derive = Callable[[Runtime, list[JournalRow]], Awaitable[tuple[list[Entity], list[Entity]]]]
+"""Returns the entities to save and to delete for some rows. A repetition must change nothing."""
+
+
+async def run_consumer(runtime: Runtime, name: str, derive: Derive) -> None:
+    """Follow the journal until cancelled."""
+    await run_consumer_loop(runtime, name, lambda: _process_batch(runtime, name, derive))
+
+
+async def run_consumer_loop(
+    runtime: Runtime, name: str, process_batch: Callable[[], Awaitable[tuple[int, bool]]]
+) -> None:
+    """Call `process_batch` for new rows until cancelled.
+
+    It returns their number, and whether more wait.
+    """
+    wakeup = asyncio.Event()
+    runtime.after_batch_hooks.append(wakeup.set)
+    pause = BATCH_DELAY_S
+    while True:
+        wakeup.clear()
+        try:
+            has_more = True
+            while has_more:
+                started_at = time.monotonic()
+                _, has_more = await process_batch()
+                if has_more:
+                    await throttle_since(started_at)
+            pause = BATCH_DELAY_S
+            await wakeup.wait()
+        except StorageFullError as error:
+            logger.warning("%s consumer=%s", error.reason, name)
+            pause = min(2 * pause, MAX_RETRY_DELAY_S)
+        except Exception:
+            logger.exception("failed consumer=%s", name)
+        await asyncio.sleep(pause)
+
+
+async def consume_batch(runtime: Runtime, name: str, derive: Derive) -> int:
+    """Process the next rows of the journal; return their number."""
+    processed, _ = await _process_batch(runtime, name, derive)
+    return processed
+
+
+async def drain(runtime: Runtime, name: str, derive: Derive) -> None:
+    """Process all rows that the journal has by now, and those that this causes."""
+    for _ in range(MAX_DRAIN_ROUNDS):
+        processed, has_more = await _process_batch(runtime, name, derive)
+        while has_more:
+            _, has_more = await _process_batch(runtime, name, derive)
+        if not processed:
+            return
+
+
+async def _process_batch(runtime: Runtime, name: str, derive: Derive) -> tuple[int, bool]:
+    """Return how many rows were processed, and whether there are more."""
+    async with runtime.messages.consumer_locks[name]:
+        cursor = await runtime.metadata.cursor(name)
+        rows, has_more = await read_journal_batch(runtime, cursor)
+        if rows:
+            await runtime.load.yield_if_due(low_priority=False)
+            save, delete = await derive(runtime, rows)
+            await runtime.metadata.consume(name, rows[-1].n, save, delete)
+    return len(rows), has_more
+
+
+async def read_journal_batch(
+    runtime: Runtime,
+    after: int,
+    imported: Callable[[int], bool] = lambda _: False,
+    *,
+    low_priority: bool = True,
+) -> tuple[list[JournalRow], bool]:
+    """Return the rows after row `after` for one step, and whether there are more.
+
+    The rows list imported messages only of the channels that `imported` accepts. An import thus
+    causes no further steps, each with a flush that posts would wait for. `low_priority` is that of
+    `LoadTracker.yield_if_due`.
+    """
+    rows: list[JournalRow] = []
+    read = included = 0
+    while len(rows) < MAX_BATCH_ROWS and read < MAX_SCANNED_ENTRIES:
+        limit, before = MAX_BATCH_ROWS - len(rows), read
+        chunk = await runtime.log.journal(rows[-1].n if rows else after, limit, CHUNK_ENTRIES)
+        for row in chunk:
+            read += len(row.entries)
+            filtered = (
+                _without_imported(row, imported) if _IMPORT in map(_kind, row.entries) else row
+            )
+            included += len(filtered.entries)
+            if rows and included > MAX_BATCH_ENTRIES:
+                return rows, True
+            rows.append(filtered)
+        if len(chunk) < limit and read - before <= CHUNK_ENTRIES:
+            return rows, False
+        await runtime.load.yield_if_due(low_priority=low_priority)
+    return rows, True
+
+
+def _without_imported(row: JournalRow, include: Callable[[int], bool]) -> JournalRow:
+    entries = [entry for entry in row.entries if entry[0] != _IMPORT or include(entry[1])]
+    return row if len(entries) == len(row.entries) else JournalRow(row.n, tuple(entries))
+
+
+async def iter_entries(rows: list[JournalRow]) -> AsyncIterator[tuple[int, int, int]]:
+    """Yield the entries of rows in order, with regular turns for the event loop."""
+    seen = 0
+    for row in rows:
+        for entry in row.entries:
+            seen += 1
+            if not seen % ENTRIES_PER_YIELD:
+                await asyncio.sleep(0)
+            yield entry
+
+
+def message_keys(rows: list[JournalRow], kinds: Container[int]) -> dict[MessageKey, None]:
+    """Return the messages that have an entry of one of these kinds, each once and in order."""
+    return {entry[1:]: None for row in rows for entry in row.entries if entry[0] in kinds}
+
+
+async def iter_chunks(runtime: Runtime, rows: list[JournalRow]) -> AsyncIterator[list[JournalRow]]:
+    """Yield rows with about `CHUNK_ENTRIES` entries at a time. Calls of clients pass in between."""
+    start = entries = 0
+    for end, row in enumerate(rows, 1):
+        entries += len(row.entries)
+        if entries >= CHUNK_ENTRIES or end == len(rows):
+            if start or end < len(rows):
+                await runtime.load.yield_if_due()
+            yield rows[start:end]
+            start, entries = end, 0
+
+
+async def iter_messages(
+    runtime: Runtime, keys: Iterable[MessageKey], *, low_priority: bool = False
+) -> AsyncIterator[list[Message]]:
+    """Yield the messages that still exist, a few at a time. Calls of clients pass in between."""
+    requested = list(keys)
+    for start in range(0, len(requested), ENTRIES_PER_YIELD):
+        if len(requested) > ENTRIES_PER_YIELD:
+            await runtime.load.yield_if_due(low_priority=low_priority)
+        yield decode_messages(runtime.log.get_many(requested[start : start + ENTRIES_PER_YIELD]))
+
+
+async def throttle_since(started_at: float) -> None:
+    """Pause for as long as the last step took, so that catching up does not slow down the chat."""
+    await asyncio.sleep(min(time.monotonic() - started_at, 1.0))

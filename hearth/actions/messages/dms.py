@@ -1,0 +1,410 @@
+"""DMs and group DMs (Discord reference, "User" and "Channel").
+
+Operations that only clients of people call are described in discord-userdoccers, "Channels".
+"""
+
+from collections.abc import Iterable, Mapping, Sequence
+
+from msgspec import UNSET
+from msgspec.structs import replace
+
+from hearth.actions.messages.dm_access import (
+    OpenDmRequest,
+    can_send_dm,
+    dm_denied_error,
+    open_dm_for,
+)
+from hearth.actions.messages.files.assets import ImageChange, prepare_image_change
+from hearth.actions.messages.settings_cleanup import start_settings_cleanup
+from hearth.actions.messages.system_messages import write_system_message
+from hearth.core.commits import Entity
+from hearth.core.errors import (
+    BOTS_ONLY,
+    CANNOT_MESSAGE_USER,
+    INVALID_OAUTH2_TOKEN,
+    INVALID_RECIPIENTS,
+    MAX_RECIPIENTS,
+    UNKNOWN_CHANNEL,
+    UNKNOWN_USER,
+    USERS_ONLY,
+    WRONG_CHANNEL_TYPE,
+    ApiError,
+)
+from hearth.core.events.base import Event
+from hearth.core.guilds.channels import Channel, ChannelPatch, ChannelType
+from hearth.core.guilds.display_names import clean_name
+from hearth.core.messages.dms.events import (
+    ChannelRecipientAdd,
+    ChannelRecipientRemove,
+    DmChannelCreate,
+    DmChannelDelete,
+    DmChannelUpdate,
+)
+from hearth.core.messages.dms.models import (
+    MAX_GROUP_RECIPIENTS,
+    DmChannel,
+    DmChannelObject,
+    DmCreateForm,
+    Recipient,
+    RecipientPut,
+    dm_channel_object,
+    dm_pair_key,
+)
+from hearth.core.messages.models import MessageType
+from hearth.core.operations import operation
+from hearth.core.permissions import P
+from hearth.core.ports.errors import ConflictError
+from hearth.core.rate_limits import Rate
+from hearth.core.text.unicode import truncate
+from hearth.core.users.models import User
+from hearth.runtime.maintenance import purge_channels
+from hearth.runtime.oauth import require_grantor
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import ChannelScope, Scope, UserScope
+
+BOT_GROUP_RATE = Rate(10, per=600)
+"""Rate limit for the groups that a bot creates."""
+
+
+@operation("POST", "/users/@me/channels", rate=Rate(10, per=10))
+async def create_dm(scope: UserScope, body: DmCreateForm) -> DmChannelObject:
+    """Open the DM with a user, or create a group. Others see a DM after its first message."""
+    runtime = scope.runtime
+    caller_id = scope.caller.user_id
+    if body.access_tokens:
+        return await _create_bot_group(scope, body.access_tokens, body.nicks or {})
+    recipient_ids = [user_id for user_id in body.user_ids if user_id != caller_id]
+    await runtime.load_users([caller_id, *recipient_ids])
+    others = [
+        user for user_id in recipient_ids if (user := runtime.cached_account(user_id)) is not None
+    ]
+    if len(recipient_ids) > 1:
+        if scope.caller.kind == "bot":
+            raise ApiError(USERS_ONLY)
+        return await _create_group(runtime, caller_id, recipient_ids, others)
+    if not others:
+        raise ApiError(CANNOT_MESSAGE_USER if scope.caller.kind == "bot" else INVALID_RECIPIENTS)
+    if scope.caller.kind == "bot" and others[0].bot:
+        raise ApiError(CANNOT_MESSAGE_USER)
+    return await open_dm_for(
+        runtime, await _get_or_create_dm(runtime, caller_id, others[0].id), [caller_id]
+    )
+
+
+async def _get_or_create_dm(runtime: Runtime, caller_id: int, other: int) -> int:
+    """Return the ID of the DM of two users; create it if there is none."""
+    pair = dm_pair_key(caller_id, other)
+    found = await runtime.metadata.dm_by_pair(pair)
+    if found is not None:
+        return found
+    if runtime.user(other).is_deleted:
+        raise await dm_denied_error(runtime, runtime.user(caller_id), runtime.user(other))
+    channel_id = runtime.make_id()
+    channel = Channel(id=channel_id, guild_id=None, type=ChannelType.DM, name="", pair=pair)
+    try:
+        await runtime.save(
+            [channel, *_new_recipients(runtime, channel_id, (caller_id, other))],
+            aggregate_id=channel_id,
+        )
+    except ConflictError:
+        # The other person opened it at the same time. Pairs are unique.
+        found = await runtime.metadata.dm_by_pair(pair)
+        if found is None:
+            raise ApiError(INVALID_RECIPIENTS) from None
+        return found
+    return channel_id
+
+
+async def _create_group(
+    runtime: Runtime, caller_id: int, recipient_ids: Sequence[int], others: Sequence[User]
+) -> DmChannelObject:
+    if len(others) < len(recipient_ids):
+        raise ApiError(INVALID_RECIPIENTS)
+    if len(recipient_ids) >= MAX_GROUP_RECIPIENTS:
+        raise ApiError(MAX_RECIPIENTS)
+    for other in others:
+        await _require_addable(runtime, runtime.user(caller_id), other)
+    return await _open_group(runtime, caller_id, recipient_ids)
+
+
+async def _create_bot_group(
+    scope: UserScope, tokens: Sequence[str], nicks: Mapping[str, str | None]
+) -> DmChannelObject:
+    """Create a group of a bot and the people who gave it these tokens."""
+    if len({*tokens}) >= MAX_GROUP_RECIPIENTS:
+        raise ApiError(MAX_RECIPIENTS)
+    recipient_ids = [
+        *{await _resolve_join_token(scope, token): None for token in dict.fromkeys(tokens)}
+    ]
+    scope.rate_limit("create_dm group", BOT_GROUP_RATE)
+    named = ((id, truncate(clean_name(nicks.get(str(id)) or ""), 32)) for id in recipient_ids)
+    return await _open_group(
+        scope.runtime, scope.caller.user_id, recipient_ids, [n for n in named if n[1]]
+    )
+
+
+async def _resolve_join_token(scope: Scope, token: str) -> int:
+    """Return the person who gave the calling bot this token with `gdm.join`, or refuse."""
+    if scope.caller.kind != "bot":
+        raise ApiError(BOTS_ONLY)
+    user_id = await require_grantor(scope.runtime, scope.caller.user_id, token, "gdm.join")
+    if await scope.runtime.relationships.is_blocked(scope.caller.user_id, user_id):
+        raise ApiError(CANNOT_MESSAGE_USER)
+    return user_id
+
+
+async def _open_group(
+    runtime: Runtime,
+    caller_id: int,
+    recipient_ids: Sequence[int],
+    nicks: Sequence[tuple[int, str]] = (),
+) -> DmChannelObject:
+    channel_id = runtime.make_id()
+    kind = ChannelType.GROUP_DM
+    channel = Channel(
+        id=channel_id, guild_id=None, type=kind, name="", owner_id=caller_id, nicks=(*nicks,)
+    )
+    # The group is in all lists at once. After a crash, a group in no list would be lost.
+    listed = [
+        replace(recipient, open=True)
+        for recipient in _new_recipients(runtime, channel_id, (caller_id, *recipient_ids))
+    ]
+    await runtime.save([channel, *listed], aggregate_id=channel_id)
+    return await open_dm_for(runtime, channel_id, [caller_id, *recipient_ids], new=True)
+
+
+async def _require_addable(runtime: Runtime, inviter: User, other: User) -> None:
+    """Refuse unless `inviter` may add `other` to a group. Discord allows this to friends only."""
+    if other.bot:
+        raise ApiError(INVALID_RECIPIENTS)
+    dm = await runtime.metadata.dm_by_pair(dm_pair_key(inviter.id, other.id))
+    if not await can_send_dm(runtime, inviter, other, dm):
+        raise await dm_denied_error(runtime, inviter, other)
+
+
+def _new_recipients(runtime: Runtime, channel_id: int, user_ids: Sequence[int]) -> list[Recipient]:
+    now = runtime.wall_ms()
+    return [Recipient(channel_id=channel_id, user_id=i, joined_at_ms=now) for i in user_ids]
+
+
+@operation(name="open_private_channel", commits=True)
+async def open_private_channel(scope: ChannelScope, body: OpenDmRequest) -> DmChannelObject:
+    """Show a private channel in the lists of `user_ids`.
+
+    Only the server calls this. A `new` channel is in the lists already, and its people are only
+    told. The reply is the channel as the first of them sees it.
+    """
+    recipients = scope.snapshot.recipients
+    known = [recipients[user_id] for user_id in body.user_ids if user_id in recipients]
+    if not known:
+        raise ApiError(UNKNOWN_CHANNEL)
+    closed = [recipient for recipient in known if body.new or not recipient.open]
+    events = [
+        DmChannelCreate(
+            scope.channel, recipient.user_id, other_recipient_ids(scope, recipient.user_id)
+        )
+        for recipient in closed
+    ]
+    if body.new:
+        scope.publish(events)
+    elif closed:
+        await scope.commit(
+            save=[replace(recipient, open=True) for recipient in closed], events=events
+        )
+    return render_dm(scope, scope.channel, known[0].user_id)
+
+
+@operation("GET", "/users/@me/channels")
+async def list_private_channels(scope: UserScope) -> list[DmChannelObject]:
+    """The DMs and group DMs in the caller's list, by ID; always empty for bots."""
+    if scope.caller.kind == "bot":
+        return []
+    caller_id = scope.caller.user_id
+    return render_dms(scope.runtime, caller_id, await load_open_dms(scope.runtime, caller_id))
+
+
+async def load_open_dms(runtime: Runtime, caller_id: int) -> list[DmChannel]:
+    """Return the private channels in a user's list by ID, and load their recipients into memory."""
+    found = await runtime.metadata.open_dms(caller_id)
+    await runtime.load_users({r.user_id for dm in found for r in dm.recipients})
+    return found
+
+
+def render_dms(
+    runtime: Runtime, caller_id: int, found: Iterable[DmChannel]
+) -> list[DmChannelObject]:
+    """Render the private channels of a user's list, each with its newest message ID."""
+    return [
+        dm_channel_object(
+            dm.channel,
+            [runtime.user(r.user_id) for r in dm.recipients if r.user_id != caller_id],
+            runtime.log.last_id(dm.channel.id),
+            runtime.log.last_pin_ms(dm.channel.id),
+        )
+        for dm in found
+    ]
+
+
+@operation("PUT", "/channels/{channel_id}/recipients/{user_id}", commits=True, status=201)
+async def add_group_dm_user(
+    scope: ChannelScope, user_id: int, body: RecipientPut
+) -> DmChannelObject | None:
+    """Add a person to a group. For a DM, create a new group of the three."""
+    if scope.channel.type != ChannelType.DM:
+        _require_group_dm(scope)
+    runtime = scope.runtime
+    if user_id in scope.snapshot.recipients:
+        return None
+    await runtime.load_users([user_id])
+    user = runtime.cached_account(user_id)
+    if user is None:
+        raise ApiError(UNKNOWN_USER)
+    if scope.channel.type == ChannelType.DM:
+        if scope.caller.kind == "bot":
+            raise ApiError(USERS_ONLY)
+        recipient_ids = [*other_recipient_ids(scope, scope.caller.user_id), user_id]
+        return await _create_group(
+            runtime, scope.caller.user_id, recipient_ids, [*map(runtime.user, recipient_ids)]
+        )
+    if len(scope.snapshot.recipients) >= MAX_GROUP_RECIPIENTS:
+        raise ApiError(MAX_RECIPIENTS)
+    channel, others = scope.channel, tuple(scope.snapshot.recipients)
+    if scope.caller.kind == "bot" or body.access_token:
+        if await _resolve_join_token(scope, body.access_token or "") != user_id:
+            raise ApiError(INVALID_OAUTH2_TOKEN)
+        if body.nick:
+            channel = replace(channel, nicks=(*channel.nicks, (user_id, body.nick)))
+    else:
+        await _require_addable(runtime, runtime.user(scope.caller.user_id), user)
+    renamed = channel != scope.channel
+    (recipient,) = _new_recipients(runtime, channel.id, [user_id])
+    await scope.commit(
+        # Copies of this aggregate may not know the user yet.
+        save=[user, replace(recipient, open=True), *([channel] if renamed else [])],
+        events=[
+            DmChannelCreate(channel, user_id, others),
+            ChannelRecipientAdd(channel.id, user_id),
+            *(_update_events(scope, channel, [*others, user_id]) if renamed else []),
+        ],
+    )
+    await write_system_message(scope, MessageType.RECIPIENT_ADD, mentions=(user_id,))
+    return None
+
+
+@operation("DELETE", "/channels/{channel_id}/recipients/{user_id}", commits=True)
+async def delete_group_dm_user(scope: ChannelScope, user_id: int) -> None:
+    """Leave a group, or remove a person as its owner."""
+    _require_group_dm(scope)
+    if user_id != scope.caller.user_id:
+        scope.require(P.KICK_MEMBERS)
+    if user_id not in scope.snapshot.recipients:
+        raise ApiError(UNKNOWN_USER)
+    await _remove_recipient(scope, user_id)
+
+
+async def update_group_dm(scope: ChannelScope, body: ChannelPatch) -> DmChannelObject:
+    """Change a group's name, image or owner. Only the owner can pass on the ownership."""
+    _require_group_dm(scope)
+    before = after = scope.channel
+    caller_id = scope.caller.user_id
+    if body.name is not UNSET:
+        after = replace(after, name=(body.name or "").strip())
+    if body.owner is not UNSET and body.owner != before.owner_id:
+        scope.require(P.KICK_MEMBERS)
+        if body.owner not in scope.snapshot.recipients:
+            raise ApiError(INVALID_RECIPIENTS)
+        after = replace(after, owner_id=body.owner)
+    icon = ImageChange(before.icon, [], [])
+    if body.icon is not UNSET:
+        path = f"channel-icons/{before.id}"
+        icon = await prepare_image_change(
+            scope.runtime, "icon", body.icon, path, channel_id=before.id
+        )
+        after = replace(after, icon=icon.hash)
+    if after != before:
+        await scope.commit(
+            save=[after],
+            delete=icon.delete,
+            store_only=icon.save,
+            events=_update_events(scope, after, list(scope.snapshot.recipients)),
+        )
+        if after.name != before.name:
+            kind = MessageType.CHANNEL_NAME_CHANGE
+            await write_system_message(scope, kind, content=after.name)
+        if after.icon != before.icon:
+            await write_system_message(scope, MessageType.CHANNEL_ICON_CHANGE)
+    return render_dm(scope, after, caller_id)
+
+
+async def leave_dm(scope: ChannelScope) -> DmChannelObject:
+    """Hide a DM from the caller's list until the next message, or leave a group for good."""
+    caller_id = scope.caller.user_id
+    rendered = render_dm(scope, scope.channel, caller_id)
+    if scope.channel.type == ChannelType.GROUP_DM:
+        await _remove_recipient(scope, caller_id)
+        return rendered
+    own = scope.snapshot.recipients[caller_id]
+    if own.open:
+        await scope.commit(
+            save=[replace(own, open=False)],
+            events=[
+                DmChannelDelete(scope.channel, caller_id, other_recipient_ids(scope, caller_id))
+            ],
+        )
+    return rendered
+
+
+async def _remove_recipient(scope: ChannelScope, user_id: int) -> None:
+    """Remove a person from a group. If the owner leaves, the oldest member becomes the owner.
+
+    The messages stay until the last person has left.
+    """
+    channel = scope.channel
+    removed = scope.snapshot.recipients[user_id]
+    remaining = [
+        recipient for recipient in scope.snapshot.recipients.values() if recipient is not removed
+    ]
+    events: list[Event] = [DmChannelDelete(channel, user_id, other_recipient_ids(scope, user_id))]
+    if not remaining:
+        await scope.commit(delete=[removed, channel], events=events)
+        purge_channels(scope.runtime, [channel.id])
+        start_settings_cleanup(scope.runtime, channel.id)
+        return
+    save: list[Entity] = []
+    events.append(ChannelRecipientRemove(channel.id, user_id))
+    after = replace(channel, nicks=tuple(nick for nick in channel.nicks if nick[0] != user_id))
+    if channel.owner_id == user_id:
+        first = min(remaining, key=lambda each: (each.joined_at_ms, each.user_id))
+        after = replace(after, owner_id=first.user_id)
+    if after != channel:
+        save.append(after)
+        events += _update_events(scope, after, [each.user_id for each in remaining])
+    await scope.commit(save=save, delete=[removed], events=events)
+    await write_system_message(scope, MessageType.RECIPIENT_REMOVE, mentions=(user_id,))
+
+
+def _require_group_dm(scope: ChannelScope) -> None:
+    if scope.channel.type != ChannelType.GROUP_DM:
+        raise ApiError(WRONG_CHANNEL_TYPE)
+
+
+def _update_events(scope: ChannelScope, after: Channel, user_ids: Sequence[int]) -> list[Event]:
+    """Return the event of a changed group for each of these people."""
+    return [
+        DmChannelUpdate(after, user_id, tuple(i for i in user_ids if i != user_id))
+        for user_id in user_ids
+    ]
+
+
+def other_recipient_ids(scope: ChannelScope, user_id: int) -> tuple[int, ...]:
+    """Return the other people in the private channel."""
+    return tuple(i for i in scope.snapshot.recipients if i != user_id)
+
+
+def render_dm(scope: ChannelScope, channel: Channel, user_id: int) -> DmChannelObject:
+    """Render the private channel for one of its recipients."""
+    others = [scope.runtime.user(i) for i in other_recipient_ids(scope, user_id)]
+    aggregate = scope.aggregate
+    return dm_channel_object(
+        channel, others, aggregate.last_id(channel.id), aggregate.last_pin_ms(channel.id)
+    )

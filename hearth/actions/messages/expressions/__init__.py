@@ -1,0 +1,1 @@
+"""Operations on custom emojis and stickers."""

@@ -1,0 +1,94 @@
+"""Rules that a guild's emojis, stickers and sounds share. Discord calls them expressions."""
+
+from collections.abc import Callable, Mapping, Sequence
+from typing import Generic, TypeVar
+
+from msgspec import Struct
+
+from hearth.actions.messages.automod import screen_texts
+from hearth.core.errors import ApiError, ErrorSpec
+from hearth.core.events.base import Event
+from hearth.core.guilds.audit_log import AuditAction
+from hearth.core.guilds.models import Snapshot
+from hearth.core.messages.expressions.emojis import Emoji
+from hearth.core.messages.expressions.stickers import Sticker
+from hearth.core.messages.files.assets import Asset
+from hearth.core.patch import diff_fields
+from hearth.core.permissions import P
+from hearth.core.users.models import User
+from hearth.core.voice.soundboard import Sound
+from hearth.runtime.scopes import AuditDraft, GuildScope
+
+E = TypeVar("E", Emoji, Sticker, Sound)
+
+
+class ExpressionRules(Struct, Generic[E], frozen=True, kw_only=True):
+    """How to find one kind of expression, and who may change it."""
+
+    get_all: Callable[[Snapshot], Mapping[int, E]]
+    not_found_error: ErrorSpec
+
+    def get(self, scope: GuildScope, id: int) -> E:
+        """Return an expression of the guild; refuse an unknown ID."""
+        found = self.get_all(scope.snapshot).get(id)
+        if found is None:
+            raise ApiError(self.not_found_error)
+        return found
+
+    def get_editable(self, scope: GuildScope, id: int) -> E:
+        """Return an expression that the caller may change.
+
+        Creators need CREATE_GUILD_EXPRESSIONS, all others need MANAGE_GUILD_EXPRESSIONS. Callers
+        without permission are refused before they learn whether the ID exists.
+        """
+        found = self.get_all(scope.snapshot).get(id)
+        own = found is not None and found.user_id == scope.caller.user_id
+        if not (own and scope.has_permission(P.CREATE_GUILD_EXPRESSIONS)):
+            scope.require(P.MANAGE_GUILD_EXPRESSIONS)
+        return self.get(scope, id)
+
+    async def load_creators(
+        self, scope: GuildScope, expressions: Sequence[E]
+    ) -> Mapping[int, User]:
+        """Return the creators by user ID; empty if the caller may not manage expressions."""
+        if not scope.permissions & (P.CREATE_GUILD_EXPRESSIONS | P.MANAGE_GUILD_EXPRESSIONS):
+            return {}
+        ids = {expression.user_id for expression in expressions if expression.user_id is not None}
+        await scope.runtime.load_users(ids)
+        return {user_id: scope.aggregate.user(user_id) for user_id in ids}
+
+
+class ExpressionManager(ExpressionRules[E], frozen=True, kw_only=True):
+    """A kind of expression whose event lists all of a guild.
+
+    `audited` are the fields in the audit log. `actions` are the audit log's actions for creating,
+    changing and deleting. `event` makes the event that follows each change.
+    """
+
+    audited: Sequence[str]
+    actions: tuple[AuditAction, AuditAction, AuditAction]
+    event: Callable[[int], Event]
+
+    async def commit(
+        self, scope: GuildScope, before: E | None, after: E | None, image: Asset | None = None
+    ) -> None:
+        """Store a change, with its entry in the audit log and its event.
+
+        `before` is None for a new expression, `after` is None for a deleted one.
+        """
+        created, updated, deleted = self.actions
+        action = created if before is None else deleted if after is None else updated
+        changed = after or before
+        assert changed is not None
+        old, new = (
+            [getattr(expression, key, None) for key in self.audited]
+            for expression in (before, after)
+        )
+        await screen_texts(scope, None, *new, old=old)
+        await scope.commit(
+            save=[] if after is None else [after],
+            delete=[changed] if after is None else [],
+            store_only=[] if image is None else [image],
+            audit=[AuditDraft(action, changed.id, diff_fields(before, after, self.audited))],
+            events=[self.event(scope.guild.id)],
+        )

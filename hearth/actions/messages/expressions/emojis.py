@@ -1,0 +1,126 @@
+"""Custom emojis of guilds and their images (Discord reference, "Emoji resource")."""
+
+from msgspec.structs import replace
+
+from hearth.actions.messages.expressions.base import ExpressionManager
+from hearth.actions.messages.files.assets import (
+    IMAGE_BODY_BYTES,
+    asset_type,
+    store_blob,
+    store_image,
+)
+from hearth.core.errors import (
+    MAX_ANIMATED_EMOJIS,
+    MAX_EMOJIS,
+    UNKNOWN_EMOJI,
+    ApiError,
+    invalid_form,
+)
+from hearth.core.guilds.audit_log import AuditAction
+from hearth.core.guilds.events import GuildEmojisUpdate
+from hearth.core.messages.expressions.emojis import (
+    MAX_EMOJI_BYTES,
+    MAX_GUILD_EMOJIS,
+    Emoji,
+    EmojiCreate,
+    EmojiObject,
+    EmojiPatch,
+    emoji_object,
+)
+from hearth.core.messages.files.assets import Asset
+from hearth.core.messages.files.images import sniff_image_type
+from hearth.core.operations import operation
+from hearth.core.permissions import P
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import GuildScope
+
+EMOJIS = ExpressionManager[Emoji](
+    get_all=lambda snapshot: snapshot.emojis,
+    not_found_error=UNKNOWN_EMOJI,
+    audited=("name",),
+    actions=(AuditAction.EMOJI_CREATE, AuditAction.EMOJI_UPDATE, AuditAction.EMOJI_DELETE),
+    event=GuildEmojisUpdate,
+)
+
+
+def _emoji_asset(emoji_id: int, blob: bytes, type: str) -> Asset:
+    """Return the image of an emoji. It never changes, so its address has only the ID."""
+    return Asset(path=f"emojis/{emoji_id}", hash=None, blob=blob, type=type, emoji_id=emoji_id)
+
+
+async def migrate_emoji_images(runtime: Runtime) -> int:
+    """Move the images that early versions stored in SQL to blobs; return their number."""
+    moved = 0
+    while images := await runtime.metadata.emoji_images(20):
+        for image in images:
+            blob = await store_blob(runtime, image.data)
+            asset = _emoji_asset(image.emoji_id, blob.hash, sniff_image_type(image.data) or "png")
+            await runtime.write([asset], [image])
+        moved += len(images)
+    return moved
+
+
+@operation("GET", "/guilds/{guild_id}/emojis", anywhere=True)
+async def list_guild_emojis(scope: GuildScope) -> list[EmojiObject]:
+    """The guild's emojis. Their creators are shown to people who manage emojis."""
+    return await _render_emojis(scope, *scope.snapshot.emojis.values())
+
+
+@operation("GET", "/guilds/{guild_id}/emojis/{emoji_id}", anywhere=True)
+async def get_guild_emoji(scope: GuildScope, emoji_id: int) -> EmojiObject:
+    """One emoji. Its creator is shown to people who manage emojis."""
+    return (await _render_emojis(scope, EMOJIS.get(scope, emoji_id)))[0]
+
+
+@operation(
+    "POST",
+    "/guilds/{guild_id}/emojis",
+    needs=P.CREATE_GUILD_EXPRESSIONS,
+    commits=True,
+    status=201,
+    body_bytes=IMAGE_BODY_BYTES,
+)
+async def create_guild_emoji(scope: GuildScope, body: EmojiCreate) -> EmojiObject:
+    """Create an emoji from a PNG, JPEG, GIF, WebP or AVIF of up to 256 KiB."""
+    blob, image = await store_image(scope.runtime, "image", body.image, MAX_EMOJI_BYTES)
+    count = sum(e.animated == image.animated for e in scope.snapshot.emojis.values())
+    if count >= MAX_GUILD_EMOJIS:
+        raise ApiError(MAX_ANIMATED_EMOJIS if image.animated else MAX_EMOJIS)
+    emoji = Emoji(
+        id=scope.runtime.make_id(),
+        guild_id=scope.guild.id,
+        user_id=scope.caller.user_id or None,
+        animated=image.animated,
+        **EmojiPatch(name=body.name, roles=body.roles).values(),
+    )
+    _check_roles(scope, emoji)
+    await EMOJIS.commit(scope, None, emoji, _emoji_asset(emoji.id, blob.hash, asset_type(image)))
+    return (await _render_emojis(scope, emoji))[0]
+
+
+@operation("PATCH", "/guilds/{guild_id}/emojis/{emoji_id}", commits=True)
+async def update_guild_emoji(scope: GuildScope, emoji_id: int, body: EmojiPatch) -> EmojiObject:
+    """Change an emoji's name, or the roles that may use it."""
+    before = EMOJIS.get_editable(scope, emoji_id)
+    after = replace(before, **body.values())
+    if after != before:
+        _check_roles(scope, after)
+        await EMOJIS.commit(scope, before, after)
+    return (await _render_emojis(scope, after))[0]
+
+
+@operation("DELETE", "/guilds/{guild_id}/emojis/{emoji_id}", commits=True)
+async def delete_guild_emoji(scope: GuildScope, emoji_id: int) -> None:
+    """Delete an emoji and its image. Messages keep its name."""
+    await EMOJIS.commit(scope, EMOJIS.get_editable(scope, emoji_id), None)
+
+
+def _check_roles(scope: GuildScope, emoji: Emoji) -> None:
+    unknown = [role_id for role_id in emoji.roles if role_id not in scope.snapshot.roles]
+    if unknown:
+        raise invalid_form((("roles",), "ROLE_UNKNOWN", f"Unknown role {unknown[0]}."))
+
+
+async def _render_emojis(scope: GuildScope, *emojis: Emoji) -> list[EmojiObject]:
+    creators = await EMOJIS.load_creators(scope, emojis)
+    return [emoji_object(each, creators.get(each.user_id or 0)) for each in emojis]

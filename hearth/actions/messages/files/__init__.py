@@ -1,0 +1,1 @@
+"""Uploads, attachments, profile images and their garbage collection."""

@@ -1,0 +1,95 @@
+"""Stores the images of users, guilds, roles and channels."""
+
+from collections.abc import AsyncIterator
+from typing import NamedTuple
+
+from hearth.core.commits import Entity
+from hearth.core.errors import invalid_form
+from hearth.core.messages.files.assets import Asset
+from hearth.core.messages.files.blobs import Blob
+from hearth.core.messages.files.image_processor import InvalidImageError
+from hearth.core.messages.files.images import data_uri_size, parse_data_uri, sniff_image_type
+from hearth.core.messages.files.media_headers import MediaInfo
+from hearth.core.ports.errors import StorageFullError
+from hearth.runtime.runtime import Runtime
+
+MAX_ASSET_BYTES = 8 << 20
+"""Maximum size of an avatar, icon, banner or splash."""
+
+MAX_ICON_BYTES = 256 << 10
+"""Maximum size of a role icon, as of an emoji."""
+
+IMAGE_BODY_BYTES = 12 << 20
+"""Maximum size of a request with an image. Base64 makes it a third larger."""
+
+
+async def as_chunks(data: bytes) -> AsyncIterator[bytes]:
+    """Yield bytes for a function that reads a stream."""
+    yield data
+
+
+async def store_blob(runtime: Runtime, data: bytes) -> Blob:
+    """Store bytes that are no photo or video as a blob; refuse with 503 if the disk is full."""
+    try:
+        return await runtime.blobs.put(as_chunks(data), len(data))
+    except StorageFullError as error:
+        raise error.to_api_error() from error
+
+
+def decode_image(field: str, data_uri: str, max_bytes: int) -> bytes:
+    """Return the image file in a data URI; refuse other data, naming `field`."""
+    if data_uri_size(data_uri) > max_bytes:
+        text = f"File cannot be larger than {max_bytes / 1024:.1f} kb."
+        raise invalid_form(((field,), "BINARY_TYPE_MAX_SIZE", text))
+    data = parse_data_uri(data_uri)
+    if data is None or sniff_image_type(data) is None:
+        text = "Expected a data URI of a PNG, JPEG, GIF, WebP, AVIF or HEIC image."
+        raise invalid_form(((field,), "IMAGE_INVALID", text))
+    return data
+
+
+async def store_image(
+    runtime: Runtime, field: str, data_uri: str, max_bytes: int = MAX_ASSET_BYTES
+) -> tuple[Blob, MediaInfo]:
+    """Store the image of a data URI without its metadata; refuse other data, naming `field`."""
+    data = decode_image(field, data_uri, max_bytes)
+    try:
+        return await runtime.images.store_image(as_chunks(data), max_bytes)
+    except InvalidImageError as bad:
+        raise invalid_form(((field,), "IMAGE_INVALID", str(bad))) from None
+    except StorageFullError as error:
+        raise error.to_api_error() from error
+
+
+class ImageChange(NamedTuple):
+    """A changed image: its hash, and the rows that the commit has to save and delete."""
+
+    hash: str | None
+    save: list[Entity]
+    delete: list[Entity]
+
+
+async def prepare_image_change(
+    runtime: Runtime,
+    field: str,
+    data_uri: str | None,
+    path: str,
+    *,
+    max_bytes: int = MAX_ASSET_BYTES,
+    **owners: int,
+) -> ImageChange:
+    """Prepare a new image at `path`, or its removal. `owners` are the IDs of its `Asset`.
+
+    Refuses an invalid `data_uri`, naming `field`.
+    """
+    if not data_uri:
+        return ImageChange(None, [], [Asset(path=path, hash=None, blob=b"", type="")])
+    blob, content = await store_image(runtime, field, data_uri, max_bytes)
+    hash = ("a_" if content.animated else "") + blob.hash.hex()[:32]
+    asset = Asset(path=path, hash=hash, blob=blob.hash, type=asset_type(content), **owners)
+    return ImageChange(hash, [asset], [])
+
+
+def asset_type(content: MediaInfo) -> str:
+    """Return the `type` of an `Asset`, such as "png"."""
+    return (content.content_type or "").removeprefix("image/")

@@ -1,0 +1,514 @@
+"""Receives files, attaches them to messages, and renews their addresses."""
+
+import mimetypes
+import re
+import secrets
+from collections.abc import AsyncIterable, AsyncIterator, Sequence
+from functools import partial
+from urllib.parse import unquote, urlsplit
+
+from msgspec import UNSET, Struct
+from msgspec.structs import replace
+
+from hearth.core.errors import (
+    BODY_TOO_LARGE,
+    FILE_TOO_LARGE,
+    STORAGE_FULL,
+    UNKNOWN_UPLOAD,
+    ApiError,
+    invalid_form,
+    rate_limited,
+)
+from hearth.core.ids import MAX_ID
+from hearth.core.messages.files.attachments import (
+    DIRECT_UPLOAD_PREFIX,
+    MAX_ATTACHMENTS,
+    Attachment,
+    AttachmentRequest,
+    PendingUpload,
+    PreparedFiles,
+    RefreshedUrl,
+    RefreshedUrls,
+    RefreshUrls,
+    StoredFile,
+    Upload,
+    UploadsCreate,
+    UploadTargetObject,
+    UploadTargetsObject,
+    sign_attachment_path,
+)
+from hearth.core.messages.files.blobs import BlobTooLargeError
+from hearth.core.messages.files.filenames import clean_title, file_title, url_filename
+from hearth.core.messages.files.image_processor import InvalidImageError
+from hearth.core.messages.files.images import IMAGE_MIME_TYPES, sniff_image_type
+from hearth.core.messages.files.media_headers import HEAD_BYTES, MediaInfo, media_fields
+from hearth.core.messages.files.strip_metadata import may_have_location
+from hearth.core.messages.models import MessageFields
+from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.permissions import P, has_message_access, resolve_permissions
+from hearth.core.ports.errors import StorageFullError
+from hearth.core.rate_limits import Rate
+from hearth.runtime.dispatch import PermissionCheck, RequestContent, RequestReader, dispatch
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import (
+    ChannelScope,
+    MessageScope,
+    PublicScope,
+    Scope,
+    SystemUserScope,
+    UserScope,
+)
+
+_CONTENT_TYPE = re.compile(r"[a-z]+/[a-z0-9.+-]{1,100}")
+_ATTACHMENT_PATH = re.compile(r"^/(?:cdn|media)/attachments/(\d{1,20})/(\d{1,20})/[^/]+$")
+
+EXTRA_CONTENT_TYPES = {".webp": "image/webp", ".opus": "audio/ogg", ".md": "text/markdown"}
+"""Types that some versions of Python's table lack."""
+
+
+# Receiving
+
+
+async def receive_upload(
+    runtime: Runtime,
+    user_id: int | None,
+    part: str,
+    filename: str,
+    declared_type: str | None,
+    chunks: AsyncIterable[bytes],
+    max_bytes: int | None = None,
+) -> Upload:
+    """Store a file that user `user_id` sends, and read its type, size and preview.
+
+    Photos and videos lose their metadata. A file that cannot be read is stored without a preview.
+    `declared_type` is the content type that the client named. Refuses files that are too large, of
+    a type that this server does not allow, or beyond the user's limit per hour. `user_id` is None
+    if the file was counted against this limit before.
+    """
+    max_bytes = (
+        runtime.settings.media.file_bytes
+        if max_bytes is None
+        else min(max_bytes, runtime.settings.media.file_bytes)
+    )
+    head = b""
+
+    async def metered() -> AsyncIterator[bytes]:
+        nonlocal head
+        size = 0
+        async for chunk in chunks:
+            if len(head) < HEAD_BYTES:
+                head += chunk[:HEAD_BYTES]
+            size += len(chunk)
+            yield chunk
+        if user_id is not None:
+            await _charge_upload_quota(runtime, user_id, size)
+
+    try:
+        blob, content = await runtime.images.store(metered(), max_bytes)
+    except BlobTooLargeError:
+        raise ApiError(FILE_TOO_LARGE) from None
+    except InvalidImageError as bad:
+        # Only a lack of memory or time ends here. Storing the file would reveal its metadata.
+        raise ApiError(STORAGE_FULL) from bad
+    except StorageFullError as error:
+        raise error.to_api_error() from error
+    if content is None:
+        kind = sniff_image_type(head)
+        content = MediaInfo(
+            content_type=_guess_content_type(filename, declared_type)
+            or (kind and IMAGE_MIME_TYPES[kind])
+        )
+    _check_type(runtime, part, filename, content.content_type)
+    return Upload(
+        part=part, filename=filename, blob=blob.hash, size=blob.size, **media_fields(content)
+    )
+
+
+def _check_type(runtime: Runtime, field: str, filename: str, content_type: str | None) -> None:
+    if not runtime.settings.media.allows(filename, content_type):
+        text = "This server does not allow files of this type."
+        raise invalid_form(((field,), "FILE_TYPE_NOT_ALLOWED", text))
+
+
+class UploadSize(Struct):
+    """The size of a file that a worker has received."""
+
+    size: int
+
+
+@operation(name="count_upload")
+async def count_upload(scope: SystemUserScope, body: UploadSize) -> None:
+    """Count the bytes that a user sends; refuse with 429 beyond the limit per hour."""
+    runtime = scope.runtime
+    max_bytes = int(runtime.settings.media.user_bytes_per_hour * max(1.0, runtime.settings.scale))
+    wait_s = runtime.counters.uploads.use(
+        scope.aggregate.id, body.size, max_bytes, runtime.clock.now()
+    )
+    if wait_s:
+        raise rate_limited(round(wait_s, 3))
+
+
+async def _charge_upload_quota(runtime: Runtime, user_id: int, size: int) -> None:
+    await dispatch(
+        runtime, OPERATIONS["count_upload"], SYSTEM, {"user_id": user_id}, UploadSize(size)
+    )
+
+
+def _guess_content_type(filename: str, declared_type: str | None) -> str | None:
+    extension = filename[filename.rfind(".") :].lower()
+    known = EXTRA_CONTENT_TYPES.get(extension) or mimetypes.guess_type(filename)[0]
+    if (
+        known is None
+        and declared_type is not None
+        and _CONTENT_TYPE.fullmatch(declared_type.lower())
+    ):
+        known = declared_type.lower()
+    # The content decides whether a file is one of the known images, not its name.
+    return None if known in IMAGE_MIME_TYPES.values() else known
+
+
+# Attaching
+
+
+async def commit_attachments(
+    scope: ChannelScope, prepared: PreparedFiles
+) -> tuple[Attachment, ...]:
+    """Store the new ones among prepared files, and return all attachments."""
+    if prepared.rows:
+        await store_files(scope, prepared)
+    return prepared.files
+
+
+async def store_files(scope: ChannelScope, prepared: PreparedFiles) -> None:
+    """Turn uploads into files. If the call is refused, the uploads come back for a retry."""
+    await scope.runtime.write(prepared.rows, prepared.used)
+    scope.rollback.append(partial(scope.runtime.write, prepared.used, prepared.rows))
+
+
+async def prepare_attachments(
+    scope: ChannelScope,
+    body: MessageFields,
+    before: Sequence[Attachment] = (),
+    needs: int = P.ATTACH_FILES,
+) -> PreparedFiles:
+    """Return the attachments for a message that had those `before`, and what to store for them.
+
+    If the body has no `attachments`, all earlier ones stay. Otherwise, only those that it names
+    stay. Uploaded files that it does not name come last. Refuses new files without `needs`, more
+    than ten files, and if the body names a file that does not exist.
+    """
+    if body.attachments is UNSET and not scope.uploads:
+        return PreparedFiles(tuple(before))
+    existing = {file.id: file for file in before}
+    uploads = {
+        number if (number := file.number) is not None else -1 - i: file
+        for i, file in enumerate(scope.uploads)
+    }
+    files: list[Attachment | _NewFile] = list(before) if body.attachments is UNSET else []
+    for i, request in enumerate(body.attachments or ()):
+        if request.uploaded_filename:
+            files.append(
+                (await _require_completed_upload(scope, request.uploaded_filename, i), request)
+            )
+        elif request.id is not UNSET and request.id in uploads:
+            files.append((uploads.pop(request.id), request))
+        elif request.id is not UNSET and request.id in existing:
+            files.append(_apply_request(existing.pop(request.id), request))
+        else:
+            raise _unknown_file_error(i, "id")
+    files += [(upload, AttachmentRequest()) for upload in uploads.values()]
+    if len(files) > MAX_ATTACHMENTS:
+        text = f"Must be {MAX_ATTACHMENTS} or fewer in length."
+        raise invalid_form((("attachments",), "BASE_TYPE_MAX_LENGTH", text))
+    new = [file[0] for file in files if isinstance(file, tuple)]
+    if new:
+        scope.require(needs)
+        await _require_caller_quota(scope, sum(upload.size for upload in new))
+    attachments = [
+        _build_attachment(scope, *file) if isinstance(file, tuple) else file for file in files
+    ]
+    rows = [_file_row(scope.channel.id, file, scope.caller.user_id) for file in attachments]
+    return PreparedFiles(
+        files=tuple(attachments),
+        rows=[row for row, file in zip(rows, files, strict=True) if isinstance(file, tuple)],
+        used=[upload for upload in new if isinstance(upload, PendingUpload)],
+    )
+
+
+_NewFile = tuple[Upload | PendingUpload, AttachmentRequest]
+"""An upload that becomes an attachment, and its description in the request."""
+
+
+async def _require_completed_upload(scope: ChannelScope, name: str, index: int) -> PendingUpload:
+    """Return a complete upload of the caller's for this channel; refuse all others."""
+    upload = await scope.runtime.metadata.upload(name)
+    expected = scope.channel.id, scope.caller.user_id
+    if upload is None or not upload.blob or (upload.channel_id, upload.user_id) != expected:
+        raise _unknown_file_error(index, "uploaded_filename")
+    return upload
+
+
+def _unknown_file_error(index: int, field: str) -> ApiError:
+    path = ("attachments", index, field)
+    return invalid_form((path, "ATTACHMENT_NOT_FOUND", "There is no such file."))
+
+
+def _apply_request(attachment: Attachment, request: AttachmentRequest) -> Attachment:
+    """Return an attachment with the description, title and spoiler mark that a request gives it."""
+    if request.description is not UNSET:
+        attachment = replace(attachment, description=request.description or None)
+    if request.title is not UNSET:
+        attachment = replace(attachment, title=clean_title(request.title or "") or None)
+    if isinstance(request.is_spoiler, bool):
+        bare = attachment.filename.removeprefix("SPOILER_")
+        filename = url_filename(bare, spoiler=request.is_spoiler)
+        attachment = replace(attachment, filename=filename)
+    return attachment
+
+
+def _build_attachment(
+    scope: ChannelScope, upload: Upload | PendingUpload, request: AttachmentRequest
+) -> Attachment:
+    assert upload.blob is not None
+    name = request.filename or upload.filename
+    # The message may give the file another name, and the allowed types may have changed.
+    _check_type(scope.runtime, "attachments", name, upload.content_type)
+    filename = url_filename(name)
+    attachment = Attachment(
+        id=scope.runtime.make_id(),
+        filename=filename,
+        size=upload.size,
+        blob=upload.blob,
+        **media_fields(upload),
+    )
+    attachment = _apply_request(attachment, request)
+    return replace(attachment, title=attachment.title or file_title(name, filename))
+
+
+def _file_row(
+    channel_id: int, attachment: Attachment, user_id: int, message_id: int | None = None
+) -> StoredFile:
+    return StoredFile(
+        id=attachment.id,
+        channel_id=channel_id,
+        blob=attachment.blob,
+        size=attachment.size,
+        filename=attachment.filename,
+        content_type=attachment.content_type,
+        message_id=message_id,
+        user_id=user_id,
+        title=attachment.title,
+    )
+
+
+def attachment_rows(
+    message_id: int | None, channel_id: int, author_id: int, attachments: Sequence[Attachment]
+) -> list[StoredFile]:
+    """Return the rows of a message's files.
+
+    `message_id` is None until the journal has reached the files. Until then, its consumer would
+    delete their rows.
+    """
+    return [_file_row(channel_id, attachment, author_id, message_id) for attachment in attachments]
+
+
+async def delete_files(runtime: Runtime, attachments: Sequence[Attachment]) -> None:
+    """Delete the rows of files that have lost their message, so that their addresses stop working.
+
+    The journal's consumer cannot do this alone: it may not have seen the message yet.
+    """
+    if attachments:
+        await runtime.write([], [_file_row(0, attachment, 0) for attachment in attachments])
+
+
+async def require_files_allowed(scope: ChannelScope, files: Sequence[Attachment]) -> None:
+    """Refuse copies of files that the caller could not upload here."""
+    scope.require(P.ATTACH_FILES)
+    for file in files:
+        _check_type(scope.runtime, "attachments", file.filename, file.content_type)
+    await _require_caller_quota(scope, sum(file.size for file in files))
+
+
+async def _require_caller_quota(scope: ChannelScope, size: int) -> None:
+    guild = scope.snapshot.guild
+    await require_storage_quota(scope.runtime, guild and guild.id, scope.caller.user_id, size)
+
+
+async def require_storage_quota(
+    runtime: Runtime, guild_id: int | None, user_id: int, size: int
+) -> None:
+    """Refuse files beyond the limit of the guild or of the sender."""
+    metadata = runtime.metadata
+    if guild_id is not None and (max_bytes := runtime.settings.media.guild_bytes):
+        _require_within_quota(
+            await metadata.guild_file_bytes(guild_id) + size, max_bytes, "guild quota"
+        )
+    if max_bytes := runtime.settings.media.user_bytes:
+        _require_within_quota(
+            await metadata.user_file_bytes(user_id) + size, max_bytes, "user quota"
+        )
+
+
+def _require_within_quota(size: int, max_bytes: int, reason: str) -> None:
+    if size > max_bytes:
+        raise ApiError(BODY_TOO_LARGE, {"reason": reason})
+
+
+# Uploads before the message (discord-userdoccers, "Cloud uploads")
+
+
+@operation(
+    "POST",
+    "/channels/{channel_id}/attachments",
+    needs=P.SEND_MESSAGES | P.ATTACH_FILES,
+    rate=Rate(10, per=10),
+)
+async def create_attachments(scope: MessageScope, body: UploadsCreate) -> UploadTargetsObject:
+    """Announce files. Each is sent to its own address, and a message names it within a day."""
+    runtime = scope.runtime
+    if any(request.file_size > runtime.settings.media.file_bytes for request in body.files):
+        raise ApiError(FILE_TOO_LARGE)
+    direct = (
+        runtime.files.presigner
+        if runtime.files.presigner is not None and await runtime.files.presigner.accepts_uploads()
+        else None
+    )
+    # Photos and videos pass through the server, so that their location never reaches the bucket.
+    direct_files = [
+        w for w in body.files if direct is not None and not may_have_location(w.filename)
+    ]
+    if direct_files:
+        # The server does not see these bytes arrive, and the bucket keeps them for a day.
+        await _charge_upload_quota(
+            runtime, scope.caller.user_id, sum(request.file_size for request in direct_files)
+        )
+    pending = [
+        PendingUpload(
+            name=(DIRECT_UPLOAD_PREFIX if request in direct_files else "")
+            + secrets.token_urlsafe(24),
+            channel_id=scope.channel.id,
+            user_id=scope.caller.user_id,
+            created_at_ms=runtime.wall_ms(),
+            filename=request.filename,
+            size=request.file_size,
+        )
+        for request in body.files
+    ]
+    await runtime.write(pending)
+    return UploadTargetsObject(
+        attachments=[
+            UploadTargetObject(
+                upload_url=f"{runtime.settings.origin}/upload/{upload.name}"
+                if direct is None or request not in direct_files
+                else direct.upload_url(upload.name, upload.size),
+                upload_filename=upload.name,
+                id=UNSET if request.id is None else request.id,
+            )
+            for upload, request in zip(pending, body.files, strict=True)
+        ]
+    )
+
+
+def upload_reader(runtime: Runtime, name: str, chunks: AsyncIterable[bytes]) -> RequestReader:
+    """Return the dispatcher's reader for the bytes of an announced file."""
+
+    async def read(check: PermissionCheck) -> RequestContent:
+        pending = await _require_pending_upload(runtime, name)
+        sender, max_bytes = pending.user_id, pending.size
+        upload = await receive_upload(
+            runtime, sender, "file", pending.filename, None, chunks, max_bytes
+        )
+        return RequestContent(uploads=(upload,))
+
+    return read
+
+
+@operation(name="put_upload", rate=Rate(500, per=10))
+async def put_upload(scope: PublicScope, upload_filename: str) -> None:
+    """Take in an announced file. Its address is secret, so it proves the right to send it."""
+    pending = await _require_pending_upload(scope.runtime, upload_filename)
+    (upload,) = scope.uploads
+    completed = replace(pending, blob=upload.blob, size=upload.size, **media_fields(upload))
+    await scope.runtime.write([completed])
+
+
+@operation(name="forget_upload")
+async def forget_upload(scope: SystemUserScope, upload_filename: str) -> None:
+    """Delete a direct upload whose file was refused."""
+    await scope.runtime.write([], [await _require_pending_upload(scope.runtime, upload_filename)])
+
+
+async def _require_pending_upload(runtime: Runtime, name: str) -> PendingUpload:
+    pending = await runtime.metadata.upload(name)
+    if pending is None:
+        raise ApiError(UNKNOWN_UPLOAD)
+    return pending
+
+
+@operation("DELETE", "/attachments/{upload_filename}")
+async def delete_attachment(scope: UserScope, upload_filename: str) -> None:
+    """Delete an upload that no message has."""
+    pending = await scope.runtime.metadata.upload(upload_filename)
+    if pending is None or pending.user_id != scope.caller.user_id:
+        raise ApiError(UNKNOWN_UPLOAD)
+    await scope.runtime.write([], [pending])
+
+
+@operation("POST", "/attachments/refresh-urls", rate=Rate(20, per=10))
+async def refresh_attachment_urls(scope: UserScope, body: RefreshUrls) -> RefreshedUrls:
+    """Sign new addresses for files that the caller may see."""
+    return RefreshedUrls(
+        refreshed_urls=[
+            RefreshedUrl(original=url, refreshed=await _refresh_url(scope, url))
+            for url in body.attachment_urls
+        ]
+    )
+
+
+async def visible_file(scope: Scope, url: str) -> StoredFile | None:
+    """Return the file at an attachment URL, even an expired one, if the caller may see it."""
+    try:
+        path = unquote(urlsplit(url).path)
+    except ValueError:
+        return None
+    found = _ATTACHMENT_PATH.match(path)
+    if found is None or int(found[2]) > MAX_ID:
+        return None
+    runtime = scope.runtime
+    file = await runtime.metadata.file(int(found[2]))
+    if file is None or file.channel_id != int(found[1]) or not await can_view_file(scope, file):
+        return None
+    return file
+
+
+async def _refresh_url(scope: UserScope, url: str) -> str | None:
+    runtime, file = scope.runtime, await visible_file(scope, url)
+    if file is None:
+        return None
+    wall_s = int(runtime.clock.wall())
+    path = sign_attachment_path(
+        runtime.settings.key, wall_s, file.channel_id, file.id, file.filename
+    )
+    return f"{runtime.settings.origin}/cdn/{path}"
+
+
+async def can_view_file(scope: Scope, file: StoredFile) -> bool:
+    """Return whether the caller may read the message that has this file."""
+    runtime, caller_id = scope.runtime, scope.caller.user_id
+    if file.reader_id not in (None, caller_id):
+        return False
+    if file.scheduled_id is not None and file.message_id is None and file.user_id != caller_id:
+        return False  # Its message is not sent yet.
+    key = await runtime.aggregate_id_of(file.channel_id)
+    # This may be a copy of an aggregate that another process owns. It is only read.
+    snapshot = None if key is None else (await runtime.load_aggregate(key)).snapshot
+    if snapshot is None:
+        return False
+    snapshot = await runtime.archived_threads.extend_snapshot(snapshot, [file.channel_id])
+    member, channel = snapshot.members.get(caller_id), snapshot.channel(file.channel_id)
+    if member is None or channel is None:
+        return False
+    bits = resolve_permissions(snapshot, member, channel, runtime.wall_ms())
+    return bool(bits & P.READ_MESSAGE_HISTORY) and has_message_access(
+        snapshot, member, channel, bits
+    )

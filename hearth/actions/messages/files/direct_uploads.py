@@ -1,0 +1,123 @@
+"""Takes in the files that clients have sent straight to the bucket.
+
+Such a file is only a client's claim. The server reads it and receives it like any other upload, and
+messages get the result. The client's object is never served, so later changes to it do nothing.
+"""
+
+import asyncio
+import logging
+from contextlib import suppress
+
+from hearth.actions.messages.files.attachments import receive_upload
+from hearth.core.errors import FILE_TOO_LARGE, UNKNOWN_UPLOAD, ApiError
+from hearth.core.messages.files.attachments import (
+    DIRECT_UPLOAD_PREFIX,
+    MAX_ATTACHMENTS,
+    AttachmentRequest,
+    PendingUpload,
+    Upload,
+)
+from hearth.core.messages.files.blobs import BlobNotFoundError
+from hearth.core.messages.files.ports import DirectTransfer
+from hearth.core.operations import ANONYMOUS, OPERATIONS, SYSTEM
+from hearth.core.ports.errors import StorageUnavailableError
+from hearth.runtime.dispatch import PermissionCheck, RequestContent, dispatch
+from hearth.runtime.runtime import Runtime
+
+logger = logging.getLogger(__name__)
+
+
+async def ingest_referenced_uploads(runtime: Runtime, user_id: int, body: object) -> None:
+    """Take in the user's direct uploads that the `attachments` of a request name."""
+    message = getattr(body, "message", None) or body  # A post has its files in its first message.
+    requests: list[object] = getattr(message, "attachments", None) or []
+    for request in requests[:MAX_ATTACHMENTS]:
+        if isinstance(request, AttachmentRequest) and request.uploaded_filename:
+            try:
+                await ingest_upload(runtime, request.uploaded_filename, user_id)
+            except ApiError as exc:
+                # The operation says which file it lacks, unless it repeats an earlier message.
+                if exc.error is not UNKNOWN_UPLOAD:
+                    raise
+
+
+async def ingest_upload(runtime: Runtime, name: str, user_id: int | None = None) -> None:
+    """Make a direct upload ready for its message, unless it is. Refuse if its bytes are missing.
+
+    With `user_id`, the uploads of others count as missing.
+    """
+    direct = runtime.files.presigner
+    pending = await runtime.metadata.upload(name) if name.startswith(DIRECT_UPLOAD_PREFIX) else None
+    if direct is None or pending is None or user_id not in (None, pending.user_id):
+        raise ApiError(UNKNOWN_UPLOAD)
+    if pending.blob is not None:
+        return
+    # One task for all callers, which outlasts them: small requests must not repeat a large read.
+    task = runtime.files.ingest_tasks.get(name)
+    if task is None:
+        task = runtime.tasks.start(_ingest(runtime, direct, pending), name="direct-upload")
+        runtime.files.ingest_tasks[name] = task
+        task.add_done_callback(lambda _: runtime.files.ingest_tasks.pop(name))
+    if (error := await asyncio.shield(task)) is not None:
+        raise error
+
+
+async def _ingest(
+    runtime: Runtime, direct: DirectTransfer, pending: PendingUpload
+) -> ApiError | None:
+    """Store the file, and delete the client's object. Return the refusal if there is one."""
+
+    async def read(check: PermissionCheck) -> RequestContent:
+        return RequestContent(uploads=(await _download_upload(runtime, direct, pending),))
+
+    params = {"upload_filename": pending.name, "address": f"user {pending.user_id}"}
+    outcome = None
+    try:
+        await dispatch(runtime, OPERATIONS["put_upload"], ANONYMOUS, params, read=read)
+    except ApiError as exc:
+        status = exc.error.status
+        if exc.error is UNKNOWN_UPLOAD or status == 429 or status >= 500:
+            return exc  # Another attempt can succeed.
+        outcome = exc
+        # Its bytes were counted once, so the client must not send others to the same address.
+        with suppress(ApiError):
+            upload_params = {"user_id": pending.user_id, "upload_filename": pending.name}
+            await dispatch(runtime, OPERATIONS["forget_upload"], SYSTEM, upload_params)
+    with suppress(StorageUnavailableError):  # The hourly job deletes it.
+        await direct.delete(pending.name)
+    return outcome
+
+
+async def _download_upload(
+    runtime: Runtime, direct: DirectTransfer, pending: PendingUpload
+) -> Upload:
+    try:
+        size = await direct.size(pending.name)
+        if size is None:
+            raise BlobNotFoundError
+        if size > pending.size:
+            raise ApiError(FILE_TOO_LARGE)
+        chunks = direct.read(pending.name, size)
+        return await receive_upload(
+            runtime, None, "file", pending.filename, None, chunks, pending.size
+        )
+    except BlobNotFoundError:
+        raise ApiError(UNKNOWN_UPLOAD) from None
+    except StorageUnavailableError as error:
+        raise error.to_api_error() from error
+
+
+async def collect_direct_uploads(runtime: Runtime) -> int:
+    """Delete the objects of clients that no upload waits for; return their number."""
+    direct, deleted = runtime.files.presigner, 0
+    if direct is not None:
+        async for name in direct.names():
+            if name.startswith(DIRECT_UPLOAD_PREFIX):
+                # An upload has its row before a client gets its address.
+                pending = await runtime.metadata.upload(name)
+                if pending is None or pending.blob is not None:
+                    await direct.delete(name)
+                    deleted += 1
+    if deleted:
+        logger.info("direct uploads collected=%d", deleted)
+    return deleted

@@ -1,0 +1,1 @@
+"""The GIF picker's operations and its download proxy."""

@@ -1,0 +1,42 @@
+"""Downloads the external GIFs that the picker shows. Unreferenced blobs are collected later."""
+
+import asyncio
+
+from hearth.actions.messages.previews.fetch import PreviewFetcher
+from hearth.actions.messages.previews.unfurl import HOURLY_FETCHES_PER_USER
+from hearth.core.messages.files.attachments import Attachment
+from hearth.core.messages.previews.embeds import LinkPreview
+from hearth.runtime.runtime import Runtime
+
+CACHE_TTL_S = 3 * 3600
+"""Must be shorter than `collection.GRACE_S`, after which the blob may be gone."""
+
+RETRY_AFTER_S = 30
+MAX_CACHED = 2000
+
+
+class CachingGifProxy:
+    """Implements the `GifProxy` port. Concurrent requests for a URL share one download."""
+
+    def __init__(self, runtime: Runtime, reader: PreviewFetcher) -> None:
+        self._runtime, self._reader = runtime, reader
+        self._downloads: dict[str, tuple[float, asyncio.Task[LinkPreview | None]]] = {}
+
+    async def fetch(self, url: str, user_id: int | None) -> Attachment | None:
+        """See the port."""
+        runtime, now = self._runtime, self._runtime.clock.now()
+        expires, download = self._downloads.get(url, (0.0, None))
+        if download is None or now >= expires:
+            if user_id and runtime.counters.previews.use(
+                f"gifs {user_id}", 1, HOURLY_FETCHES_PER_USER, now
+            ):
+                return None
+            expires = now + CACHE_TTL_S
+            download = runtime.tasks.start(self._reader.fetch(url), name="gif")
+            self._downloads[url] = expires, download
+            if len(self._downloads) > MAX_CACHED:
+                del self._downloads[next(iter(self._downloads))]
+        preview = await asyncio.shield(download)
+        if preview is None and url in self._downloads:
+            self._downloads[url] = min(expires, now + RETRY_AFTER_S), download
+        return preview and (preview.video or preview.picture)

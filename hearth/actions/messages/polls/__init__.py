@@ -1,0 +1,1 @@
+"""Creating polls, voting and ending them."""

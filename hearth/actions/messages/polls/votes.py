@@ -1,0 +1,268 @@
+"""Votes in polls, and their end by time or by the author (Discord reference, "Poll resource")."""
+
+import asyncio
+import logging
+
+from msgspec.structs import replace
+
+from hearth.actions.messages.messages import post_change
+from hearth.actions.messages.polls.create import schedule_poll_end
+from hearth.actions.messages.render import (
+    get_referenced_message,
+    load_message_users,
+    poll_votes,
+    render_messages,
+    require_message,
+    try_decode_message,
+)
+from hearth.actions.messages.thread_activity import require_unlocked
+from hearth.core.errors import (
+    NOT_A_POLL,
+    NOT_THE_AUTHOR,
+    POLL_EXPIRED,
+    USERS_ONLY,
+    ApiError,
+    invalid_form,
+)
+from hearth.core.guilds.channels import ChannelType
+from hearth.core.messages.events import MessageCreate, MessageUpdate
+from hearth.core.messages.log import EntryExistsError, EntryKind, EntryNotFoundError, LogEntry
+from hearth.core.messages.models import Message, MessageObject, MessageReference, MessageType
+from hearth.core.messages.polls.events import PollVoteAdd, PollVoteRemove
+from hearth.core.messages.polls.models import (
+    OpenPoll,
+    Poll,
+    PollVoteForm,
+    VotersObject,
+    VotersQuery,
+    result_embeds,
+    vote_mark,
+)
+from hearth.core.messages.record import encode_record
+from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.permissions import P
+from hearth.core.rate_limits import Rate
+from hearth.core.users.models import user_json
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.moderation.paused import is_paused
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import ChannelScope, MessageScope
+
+logger = logging.getLogger(__name__)
+
+PATH = "/channels/{channel_id}/polls/{message_id}"
+
+CHECK_INTERVAL_S = 30.0
+"""Maximum pause between two looks for polls to end. No poll is open for less than an hour."""
+
+DELETED_POLL_RETRY_MS = 600_000
+"""Time after which a deleted poll that can be restored is tried again."""
+
+BATCH_SIZE = 100
+"""Maximum polls that one look ends."""
+
+
+def _require_poll(scope: ChannelScope, message_id: int) -> tuple[Message, Poll]:
+    """Return a message and its poll; refuse a message without one."""
+    message = require_message(scope, message_id)
+    if message.poll is None:
+        raise ApiError(NOT_A_POLL)
+    return message, message.poll
+
+
+# Votes
+
+
+@operation("PUT", f"{PATH}/answers/@me", needs=P.READ_MESSAGE_HISTORY, rate=Rate(5, per=5))
+async def create_poll_vote(scope: MessageScope, message_id: int, body: PollVoteForm) -> None:
+    """Replace your votes in a poll. An empty list takes them back. Bots cannot vote."""
+    if scope.caller.kind != "user" or scope.member is None:
+        raise ApiError(USERS_ONLY)
+    scope.require_unarchived()
+    require_unlocked(scope)
+    # The votes of one person run one after the other. Otherwise, two could choose two answers.
+    key = b"vote %d %d" % (message_id, scope.caller.user_id)
+    while (other := scope.aggregate.call_state.inflight.get(key)) is not None:
+        await asyncio.wait([other])
+    inflight = scope.aggregate.call_state.inflight
+    inflight[key] = asyncio.get_running_loop().create_future()
+    try:
+        await _vote(scope, message_id, body.answer_ids)
+    finally:
+        inflight.pop(key).set_result(None)
+
+
+async def _vote(scope: ChannelScope, message_id: int, chosen: list[int]) -> None:
+    runtime, channel_id, caller_id = scope.runtime, scope.channel.id, scope.caller.user_id
+    attached = await runtime.log.load_marks(channel_id, [message_id], caller_id)
+    # Nothing awaits from here until the marks are queued, so no vote follows the end of the poll.
+    _, poll = _require_poll(scope, message_id)
+    if not poll.is_open(runtime.wall_ms()):
+        raise ApiError(POLL_EXPIRED)
+    _check_choice(poll, chosen)
+    _, before = poll_votes(poll, attached.get(message_id))
+    # New marks come first. If disk space is low, they are refused, and the earlier vote stays.
+    changes = [
+        *((EntryKind.MARK, PollVoteAdd, id) for id in sorted({*chosen}) if id not in before),
+        *((EntryKind.UNMARK, PollVoteRemove, id) for id in before if id not in chosen),
+    ]
+    posted: list[asyncio.Future[None]] = []
+    for kind, event_type, id in changes:
+        entry = LogEntry(
+            kind,
+            channel_id,
+            message_id,
+            name=vote_mark(id),
+            user_id=caller_id,
+            at_ms=runtime.wall_ms(),
+        )
+        posted.append(
+            runtime.append(
+                scope.aggregate, entry, event_type(channel_id, message_id, caller_id, id)
+            )
+        )
+    for outcome in await asyncio.gather(*posted, return_exceptions=True):
+        if outcome is not None and not isinstance(outcome, EntryNotFoundError | EntryExistsError):
+            raise outcome
+
+
+def _check_choice(poll: Poll, chosen: list[int]) -> None:
+    problems = [
+        (("answer_ids", index), "POLL_UNKNOWN_ANSWER", "The poll has no such answer.")
+        for index, id in enumerate(chosen)
+        if id not in poll.answer_ids
+    ]
+    if problems:
+        raise invalid_form(*problems)
+    if len({*chosen}) > 1 and not poll.multiselect:
+        text = "Must be 1 or fewer in length."
+        raise invalid_form((("answer_ids",), "BASE_TYPE_MAX_LENGTH", text))
+
+
+@operation("GET", f"{PATH}/answers/{{answer_id}}", needs=P.READ_MESSAGE_HISTORY)
+async def get_answer_voters(
+    scope: MessageScope, message_id: int, answer_id: int, query: VotersQuery
+) -> VotersObject:
+    """The users who voted for an answer, by ID."""
+    runtime = scope.runtime
+    _require_poll(scope, message_id)
+    users = await runtime.log.mark_users(
+        scope.channel.id, message_id, vote_mark(answer_id), query.after or 0, query.limit
+    )
+    await runtime.load_users(users)
+    return VotersObject([user_json(runtime.user(user_id)) for user_id in users])
+
+
+# The end
+
+
+@operation("POST", f"{PATH}/expire", rate=Rate(5, per=5), commits=True)
+async def poll_expire(scope: MessageScope, message_id: int) -> MessageObject:
+    """End your own poll now. A message announces the result."""
+    message, poll = _require_poll(scope, message_id)
+    if message.author_id != scope.caller.user_id:
+        raise ApiError(NOT_THE_AUTHOR)
+    if poll.counts is not None:
+        raise ApiError(POLL_EXPIRED)
+    scope.runtime.require_log_space()
+    await schedule_poll_end(scope.runtime, message, scope.runtime.wall_ms())
+    await _finalize_poll(scope, message_id)
+    return (await render_messages(scope, [require_message(scope, message_id)]))[0]
+
+
+@operation(name="end_poll", commits=True)
+async def end_poll(scope: ChannelScope, message_id: int) -> None:
+    """End a poll whose time has come, or finish an end that a crash has interrupted."""
+    await _finalize_poll(scope, message_id)
+
+
+async def _finalize_poll(scope: ChannelScope, message_id: int) -> None:
+    """Count a poll and announce its result. Steps that are done already are skipped."""
+    runtime = scope.runtime
+    message, poll = _require_poll(scope, message_id)
+    if poll.counts is None:
+        message, poll = await _tally_votes(scope, message_id)
+    assert poll.result_id is not None
+    announced = try_decode_message(runtime.log.get(scope.channel.id, poll.result_id)) is not None
+    if not announced and not await _is_sanctioned(scope, message.author_id):
+        await load_message_users(runtime, [message])
+        guild = scope.snapshot.guild
+        result = Message(
+            id=poll.result_id,
+            channel_id=message.channel_id,
+            author_id=message.author_id,
+            type=MessageType.POLL_RESULT,
+            content="",
+            embeds=result_embeds(poll),
+            reference=MessageReference(message.channel_id, message.id, guild and guild.id),
+            via=message.via,
+        )
+        entry = LogEntry(EntryKind.CREATE, result.channel_id, result.id, encode_record(result))
+        await runtime.append(scope.aggregate, entry, MessageCreate(result))
+    await runtime.write([], [OpenPoll(message_id=message_id, channel_id=0, ends_at_ms=0)])
+
+
+async def _is_sanctioned(scope: ChannelScope, author_id: int) -> bool:
+    """Return whether a poll ends silently. Its result would be a new message of its author."""
+    runtime, snapshot = scope.runtime, scope.snapshot
+    if snapshot.guild is not None:
+        return await is_paused(runtime, snapshot, author_id, P.VIEW_CHANNEL, scope.channel.id)
+    if scope.channel.type == ChannelType.DM:
+        for user_id in snapshot.recipients.keys() - {author_id}:
+            if await runtime.relationships.is_blocked(author_id, user_id):
+                return True
+    return await runtime.sanctions.is_suspended(author_id)
+
+
+async def _tally_votes(scope: ChannelScope, message_id: int) -> tuple[Message, Poll]:
+    """Close a poll, store its final counts in the record, and tell its readers."""
+    runtime = scope.runtime
+    message, poll = _require_poll(scope, message_id)
+    closed = replace(poll, ends_at_ms=min(poll.ends_at_ms, runtime.wall_ms()))
+    # The log keeps its order: after this entry, all votes that were accepted are counted.
+    record = encode_record(replace(message, poll=closed))
+    await post_change(scope, LogEntry(EntryKind.UPDATE, message.channel_id, message_id, record))
+    attached = await runtime.log.load_marks(message.channel_id, [message_id], 0)
+    await load_message_users(runtime, [message, get_referenced_message(scope, message)])
+    counts, _ = poll_votes(poll, attached.get(message_id))
+    poll = replace(closed, counts=tuple(counts), result_id=runtime.make_id())
+    # Read the message again: a link preview may have come in.
+    message = replace(require_message(scope, message_id), poll=poll)
+    entry = LogEntry(EntryKind.UPDATE, message.channel_id, message_id, encode_record(message))
+    await post_change(scope, entry, MessageUpdate(message, get_referenced_message(scope, message)))
+    return message, poll
+
+
+async def run_poll_expiry(runtime: Runtime) -> None:
+    """End each poll at its time, until cancelled."""
+    while True:
+        delay_s = CHECK_INTERVAL_S
+        try:
+            delay_s = await end_due_polls(runtime)
+        except ApiError as exc:  # The disk is full.
+            logger.warning("polls wait reason=%s", exc.error.text)
+        except Exception:
+            logger.exception("polls wait")
+        await asyncio.sleep(delay_s)
+
+
+async def end_due_polls(runtime: Runtime) -> float:
+    """End the polls whose time has come; return the seconds until the next look."""
+    polls = await runtime.metadata.open_polls(BATCH_SIZE)
+    for poll in polls:
+        if (remaining_ms := poll.ends_at_ms - runtime.wall_ms()) > 0:
+            return min(remaining_ms / 1000, CHECK_INTERVAL_S)
+        params = {"channel_id": poll.channel_id, "message_id": poll.message_id}
+        try:
+            await dispatch(runtime, OPERATIONS["end_poll"], SYSTEM, params)
+        except ApiError as exc:
+            if exc.error.status >= 500:
+                raise
+            kept = await runtime.metadata.list_retained_copies(poll.message_id)
+            if kept or await runtime.metadata.is_channel_deleted(poll.channel_id):
+                await runtime.write(
+                    [replace(poll, ends_at_ms=runtime.wall_ms() + DELETED_POLL_RETRY_MS)]
+                )
+            else:
+                await runtime.write([], [poll])  # The poll was deleted, or never posted.
+    return 0 if len(polls) == BATCH_SIZE else CHECK_INTERVAL_S

@@ -1,0 +1,1 @@
+"""Fetching link previews and adding them to messages."""

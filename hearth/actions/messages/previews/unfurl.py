@@ -1,0 +1,255 @@
+"""Adds link previews and copies of embed images to stored messages, in the background.
+
+The server reads each page once, and readers get everything from the server. A preview that fails or
+is lost in a crash is not made up for: the link still works.
+"""
+
+import asyncio
+import logging
+import re
+from urllib.parse import urldefrag, urlsplit
+
+from msgspec.structs import replace
+
+from hearth.actions.messages.files.attachments import (
+    attachment_rows,
+    delete_files,
+    require_storage_quota,
+)
+from hearth.actions.messages.previews.fetch import PreviewFetcher
+from hearth.actions.messages.render import (
+    get_referenced_message,
+    load_message_users,
+    require_message,
+)
+from hearth.core.cluster.jobs import NoJobWorkerError
+from hearth.core.errors import ApiError
+from hearth.core.messages.embeds import LINK_SCHEMES, url_problem
+from hearth.core.messages.events import MessageUpdate
+from hearth.core.messages.files.attachments import Attachment
+from hearth.core.messages.log import EntryKind, EntryNotFoundError, LogEntry
+from hearth.core.messages.models import Message
+from hearth.core.messages.previews.embed_images import add_image_copies, missing_images
+from hearth.core.messages.previews.embeds import LinkPreview, missing_previews, with_previews
+from hearth.core.messages.record import encode_record
+from hearth.core.operations import SYSTEM
+from hearth.core.permissions import P, resolve_permissions
+from hearth.runtime.aggregate import Aggregate
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import ChannelScope
+
+logger = logging.getLogger(__name__)
+
+MAX_PENDING_MESSAGES = 100
+"""Maximum messages that wait for previews, for each node that reads. Further ones get none."""
+
+CACHE_TTL_S, FAILURE_TTL_S = 1800.0, 120.0
+"""Time for which the preview of a page is used again, and for which a failed page is left alone."""
+
+MAX_CACHED_PAGES = 1000
+"""Maximum pages whose previews are remembered."""
+
+HOURLY_FETCHES_PER_USER, HOURLY_FETCHES_PER_HOST = 120, 600
+"""Maximum pages that are read in an hour for one author, and from one host."""
+
+_DISCORD_CHANNEL_URL = re.compile(r"https://(\w+\.)?discord(app)?\.com/channels/")
+
+_Images = dict[str, Attachment]
+"""Copies of embed images, by the URL of their original."""
+
+
+def _preview_files(previews: list[LinkPreview], images: _Images) -> list[Attachment]:
+    files = [file for preview in previews for file in (preview.picture, preview.video) if file]
+    return [*files, *images.values()]
+
+
+def _text_only(previews: list[LinkPreview]) -> list[LinkPreview]:
+    embeds = (replace(preview.embed, type="link") for preview in previews)
+    return [LinkPreview(embed) for embed in embeds if embed.title or embed.description]
+
+
+class LinkUnfurler:
+    """Reads the pages behind links.
+
+    One for each process; `enqueue` is `Runtime.messages.preview_links`.
+    """
+
+    def __init__(self, runtime: Runtime, reader: PreviewFetcher) -> None:
+        self._runtime = runtime
+        self._reader = reader
+        self.pending = 0
+        """Messages whose links are being read."""
+        self._cache: dict[str, tuple[float, asyncio.Task[LinkPreview | None]]] = {}
+        """Pages by their URL, each with the time at which it is read again."""
+
+    def enqueue(self, aggregate: Aggregate, message: Message) -> None:
+        """Start to read the links and embed images that a message lacks. Returns at once."""
+        urls = [url for url in missing_previews(message) if not self._is_internal_url(url)]
+        image_urls = [url for url in missing_images(message) if not self._is_internal_url(url)]
+        if not (urls or image_urls) or self._is_full() or not self._can_embed(aggregate, message):
+            return
+        self.pending += 1
+        work = self._unfurl(aggregate, message, urls, image_urls)
+        self._runtime.tasks.start(work, name=f"previews-{message.id}")
+
+    async def fetch_image(self, url: str, author_id: int) -> bytes | None:
+        """Return the blob of the image at a URL, or None. This is `Webhooks.download`."""
+        if url_problem(url, LINK_SCHEMES) or self._is_internal_url(url) or self._is_full():
+            return None
+        preview = await self._get_preview(url, author_id)
+        return None if preview is None or preview.picture is None else preview.picture.blob
+
+    def _is_full(self) -> bool:
+        return self.pending >= MAX_PENDING_MESSAGES * self._runtime.job_dispatcher.node_count()
+
+    def _is_internal_url(self, url: str) -> bool:
+        """Return whether a link leads to a place in Hearth. The client shows these as cards."""
+        return (
+            url.startswith(self._runtime.settings.origin + "/")
+            or _DISCORD_CHANNEL_URL.match(url) is not None
+        )
+
+    def _can_embed(self, aggregate: Aggregate, message: Message) -> bool:
+        snapshot = aggregate.snapshot
+        if snapshot is None:
+            return False
+        author = snapshot.members.get(message.author_id)
+        channel = snapshot.channel(message.channel_id)
+        if channel is None:
+            return False
+        setting = snapshot.channels[channel.parent_id or 0] if channel.is_thread else channel
+        if not setting.link_previews:
+            return False
+        if author is None:
+            return message.by_webhook
+        return bool(
+            resolve_permissions(snapshot, author, channel, self._runtime.wall_ms()) & P.EMBED_LINKS
+        )
+
+    async def _unfurl(
+        self, aggregate: Aggregate, message: Message, urls: list[str], image_urls: list[str]
+    ) -> None:
+        try:
+            reads = (self._get_preview(url, message.author_id) for url in (*urls, *image_urls))
+            found = [
+                preview and self._with_new_file_ids(preview)
+                for preview in await asyncio.gather(*reads)
+            ]
+            previews = [preview for preview in found[: len(urls)] if preview is not None]
+            images = {
+                url: preview.picture
+                for url, preview in zip(image_urls, found[len(urls) :], strict=True)
+                if preview and preview.picture and preview.embed.type == "image"
+            }
+            if not await self._fits_storage_quota(
+                aggregate, message, _preview_files(previews, images)
+            ):
+                previews, images = _text_only(previews), {}
+            if previews or images:
+                await self._attach_previews(message, previews, images)
+        finally:
+            self.pending -= 1
+
+    async def _fits_storage_quota(
+        self, aggregate: Aggregate, message: Message, files: list[Attachment]
+    ) -> bool:
+        """Return whether files fit into the storage quotas, which they count against."""
+        guild = aggregate.snapshot and aggregate.snapshot.guild
+        try:
+            if size := sum(file.size for file in files):
+                await require_storage_quota(
+                    self._runtime, guild and guild.id, message.author_id, size
+                )
+        except ApiError:
+            return False
+        return True
+
+    async def _attach_previews(
+        self, message: Message, previews: list[LinkPreview], images: _Images
+    ) -> None:
+        """Add previews and images to a message, unless it has changed or gone meanwhile."""
+        runtime, files = self._runtime, _preview_files(previews, images)
+        try:
+            if files:
+                rows = attachment_rows(None, message.channel_id, message.author_id, files)
+                await runtime.write(rows)
+            used_ids = {
+                file.id
+                for file in (await self._update_message(message, previews, images)).attachments
+            }
+        except (ApiError, EntryNotFoundError) as error:
+            logger.debug("previews not shown message=%d reason=%s", message.id, error)
+            used_ids = set[int]()
+        await delete_files(runtime, [file for file in files if file.id not in used_ids])
+
+    async def _update_message(
+        self, message: Message, previews: list[LinkPreview], images: _Images
+    ) -> Message:
+        """Edit a message as the server, without a mark for readers; return it as it is now."""
+        runtime, params = self._runtime, {"channel_id": message.channel_id}
+        aggregate = await runtime.load_aggregate(await ChannelScope.locate(runtime, SYSTEM, params))
+        scope = ChannelScope(runtime, aggregate, SYSTEM, params)
+        scope.authorize()
+        before = require_message(scope, message.id)
+        await load_message_users(runtime, [before, get_referenced_message(scope, before)])
+        # Read the message again, because of other edits. Nothing awaits from here to `post`.
+        before = require_message(scope, message.id)
+        after = add_image_copies(with_previews(before, previews), images)
+        if after != before:
+            entry = LogEntry(EntryKind.UPDATE, after.channel_id, after.id, encode_record(after))
+            await runtime.append(
+                aggregate, entry, MessageUpdate(after, get_referenced_message(scope, after))
+            )
+        return after
+
+    def _with_new_file_ids(self, preview: LinkPreview) -> LinkPreview:
+        """Return a preview whose image and video are new files. Each message has its own."""
+        image, video = (
+            file and replace(file, id=self._runtime.make_id())
+            for file in (preview.picture, preview.video)
+        )
+        return LinkPreview(preview.embed, image, video)
+
+    async def _get_preview(self, link: str, author_id: int) -> LinkPreview | None:
+        """Return the preview of a link, from memory if its page was read a short time ago."""
+        try:
+            url = urldefrag(link).url  # Links to places in one page share its request.
+        except ValueError:
+            return None  # The text only looks like a link.
+        preview = await self._fetch_cached(url, author_id)
+        return preview and replace(preview, embed=replace(preview.embed, url=link))
+
+    async def _fetch_cached(self, url: str, author_id: int) -> LinkPreview | None:
+        now = self._runtime.clock.now()
+        expires_at, task = self._cache.get(url, (0.0, None))
+        if task is None or now >= expires_at:
+            if not self._has_quota(url, author_id, now):
+                return None
+            task = self._runtime.tasks.start(self._fetch(url), name="preview")
+            self._cache.pop(url, None)
+            self._cache[url] = now + CACHE_TTL_S, task
+            if len(self._cache) > MAX_CACHED_PAGES:
+                del self._cache[next(iter(self._cache))]
+        return await asyncio.shield(task)
+
+    def _has_quota(self, url: str, author_id: int, now: float) -> bool:
+        scale = max(1.0, self._runtime.settings.scale)
+        try:
+            host = urlsplit(url).hostname
+        except ValueError:
+            return False  # The text only looks like a link.
+        pages = self._runtime.counters.previews
+        return not (
+            pages.use(author_id, 1, int(HOURLY_FETCHES_PER_USER * scale), now)
+            or pages.use(host, 1, int(HOURLY_FETCHES_PER_HOST * scale), now)
+        )
+
+    async def _fetch(self, url: str) -> LinkPreview | None:
+        """Read a page; return None if it has nothing to show."""
+        try:
+            preview = await self._runtime.job_dispatcher.preview(url)
+        except NoJobWorkerError:
+            preview = await self._reader.fetch(url)
+        if preview is None and url in self._cache:
+            self._cache[url] = self._runtime.clock.now() + FAILURE_TTL_S, self._cache[url][1]
+        return preview

@@ -1,0 +1,288 @@
+"""Reads messages from the log and renders them for one reader.
+
+Every operation that answers with messages uses this file. It adds what records lack: users,
+reactions, pins, file addresses and the message that a reply refers to.
+"""
+
+import logging
+from collections.abc import Iterable, Mapping, Sequence
+
+from msgspec import UNSET, UnsetType
+
+from hearth.core.errors import UNKNOWN_MESSAGE, ApiError
+from hearth.core.messages.events import is_author_or_mentioned
+from hearth.core.messages.log import MessageMarks
+from hearth.core.messages.models import (
+    HAS_THREAD,
+    Message,
+    MessageObject,
+    add_forwarded_mentions,
+    add_interaction,
+    message_json,
+    message_object,
+)
+from hearth.core.messages.polls.models import Poll, results_object, vote_mark
+from hearth.core.messages.reactions import REACTION_PREFIX, emoji_from_mark, reaction_object
+from hearth.core.messages.record import CorruptRecordError, decode_record
+from hearth.core.permissions import P
+from hearth.core.threads.events import render_thread
+from hearth.core.users.models import User, user_json
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import ChannelScope, GuildScope
+
+logger = logging.getLogger(__name__)
+
+WEBHOOK_AUTHOR = User(id=0, username="webhook")
+"""Stands in for the author of a webhook's message, whose record has the name and the image."""
+
+
+def try_decode_message(record: bytes | None) -> Message | None:
+    """Decode a record; return None if the record is missing or damaged.
+
+    A damaged record is logged and skipped, so that the rest of its page stays readable.
+    `hearth admin check` lists damaged records.
+    """
+    if record is None:
+        return None
+    try:
+        return decode_record(record)
+    except CorruptRecordError as error:
+        logger.error("record is unreadable: %s", error)
+        return None
+
+
+def decode_messages(records: Sequence[bytes]) -> list[Message]:
+    """Decode records, without the damaged ones."""
+    try:
+        return [decode_record(record) for record in records]
+    except CorruptRecordError:
+        return [
+            message for record in records if (message := try_decode_message(record)) is not None
+        ]
+
+
+def require_message(scope: ChannelScope, message_id: int) -> Message:
+    """Return a message of the channel; refuse with 10008 if the channel has no such message."""
+    message = try_decode_message(scope.runtime.log.get(scope.channel.id, message_id))
+    if message is None:
+        raise ApiError(UNKNOWN_MESSAGE)
+    return message
+
+
+async def fetch_message(scope: ChannelScope, message_id: int) -> Message:
+    """Return what `require_message` returns, in an operation that runs anywhere."""
+    for message in await fetch_messages(scope, [message_id]):
+        return message
+    raise ApiError(UNKNOWN_MESSAGE)
+
+
+async def fetch_messages(scope: ChannelScope, message_ids: Iterable[int]) -> list[Message]:
+    """Return what `get_messages` returns, in an operation that runs anywhere."""
+    return decode_messages(
+        await scope.runtime.log.fetch([(scope.channel.id, i) for i in message_ids])
+    )
+
+
+def get_messages(scope: ChannelScope, message_ids: Iterable[int]) -> list[Message]:
+    """Return the messages that still exist, in the order of `message_ids`."""
+    records = (scope.runtime.log.get(scope.channel.id, message_id) for message_id in message_ids)
+    return [message for record in records if (message := try_decode_message(record)) is not None]
+
+
+def get_referenced_message(scope: GuildScope, message: Message) -> Message | None:
+    """Return the message that a reply refers to, or None if there is none any more."""
+    if message.reference is None or not message.shows_referenced:
+        return None
+    return try_decode_message(
+        scope.runtime.log.get(message.reference.channel_id, message.reference.message_id)
+    )
+
+
+async def _fetch_referenced(runtime: Runtime, messages: Sequence[Message]) -> list[Message | None]:
+    """Return `get_referenced_message` of each message.
+
+    Most replies refer to a message of the same page.
+    """
+    keys = [
+        (item.reference.channel_id, item.reference.message_id)
+        if item.reference is not None and item.shows_referenced
+        else None
+        for item in messages
+    ]
+    known = {(item.channel_id, item.id): item for item in messages}
+    others = await runtime.log.fetch([item for item in {*keys} if item and item not in known])
+    known |= {(item.channel_id, item.id): item for item in decode_messages(others)}
+    return [key and known.get(key) for key in keys]
+
+
+def can_read_content(scope: GuildScope) -> bool:
+    """Return whether the caller may read the text that others wrote here.
+
+    In guilds, bots need the message content intent. This holds for the HTTP API too
+    (Discord topic "Gateway", "Message content intent").
+    """
+    who = scope.caller
+    return who.kind != "bot" or who.content or scope.snapshot.guild is None
+
+
+def _lacks_history(scope: GuildScope) -> bool:
+    """Return whether a member calls in a channel whose earlier messages they may not read.
+
+    Changes such as publishing still work there, but their replies omit what others wrote.
+    """
+    in_channel = isinstance(scope, ChannelScope) and scope.member is not None
+    return in_channel and not scope.has_permission(P.READ_MESSAGE_HISTORY)
+
+
+def author_ids(messages: Iterable[Message]) -> set[int]:
+    """Return the users who wrote these messages. Webhooks are none."""
+    return {
+        message.author_id for message in messages if message.via is None or not message.by_webhook
+    }
+
+
+async def load_message_users(runtime: Runtime, messages: Iterable[Message | None]) -> None:
+    """Load all users that these messages show into memory."""
+    present = [message for message in messages if message is not None]
+    invokers = (
+        message.interaction.user_ids for message in present if message.interaction is not None
+    )
+    mentioned = ((message.forward or message).mentions for message in present)
+    await runtime.load_users(author_ids(present).union(*mentioned, *invokers))
+
+
+async def render_messages(
+    scope: ChannelScope, messages: list[Message], *, cold: bool = False
+) -> list[MessageObject]:
+    """Render messages for the caller, with users, reactions and pins.
+
+    Pass `cold` for old messages: their reactions may have to be read from a slow disk.
+    """
+    runtime = scope.runtime
+    ids: list[int] = []
+    plain = can_read_content(scope) and not _lacks_history(scope)
+    for message in messages:
+        ids.append(message.id)
+        if message.reference is not None:
+            plain = False
+            if message.shows_referenced:
+                ids.append(message.reference.message_id)
+        elif message.mentions or message.interaction is not None or message.flags & HAS_THREAD:
+            plain = False
+    attached = await runtime.log.load_marks(scope.channel.id, ids, scope.caller.user_id, cold=cold)
+    authors = author_ids(messages)
+    known = {i: user for i in authors if (user := runtime.cached_user(i)) is not None}
+    if plain and len(known) == len(authors):
+        # Most pages are of this kind. Messages without extras come from a cache of encoded JSON.
+        return [
+            message_json(message, known.get(message.author_id, WEBHOOK_AUTHOR))
+            if message.id not in attached and not message.attachments
+            else _add_marks(
+                scope,
+                message,
+                message_object(
+                    message,
+                    known.get(message.author_id, WEBHOOK_AUTHOR),
+                    files=runtime.sign_attachments(message.channel_id, message.attachments),
+                ),
+                attached.get(message.id),
+            )
+            for message in messages
+        ]
+    full_content = can_read_content(scope)
+    referenced = await _fetch_referenced(runtime, messages)
+    await load_message_users(runtime, [*messages, *referenced])
+    rendered = [
+        render_message(scope, message, other, attached, full_content=full_content)
+        for message, other in zip(messages, referenced, strict=True)
+    ]
+    await add_threads(scope, rendered)
+    return rendered
+
+
+async def add_threads(scope: GuildScope, messages: Sequence[MessageObject]) -> None:
+    """Add their threads to those messages that started one. Such a thread is always public."""
+    started = {int(message.id): message for message in messages if message.flags & HAS_THREAD}
+    snapshot = await scope.runtime.archived_threads.extend_snapshot(scope.snapshot, started)
+    if snapshot is not scope.snapshot:
+        await scope.runtime.log.load_heads(started)
+    for thread_id, message in started.items():
+        if (thread := snapshot.thread(thread_id)) is not None:
+            message.thread = render_thread(scope.aggregate, thread, scope.caller.user_id)
+
+
+def render_message(
+    scope: GuildScope,
+    message: Message,
+    referenced: Message | None,
+    attached: Mapping[int, MessageMarks],
+    *,
+    full_content: bool,
+) -> MessageObject:
+    """Render one message for the caller, with the message that it replies to.
+
+    `attached` has the reactions and pins by message ID. Call `load_message_users` first. Without
+    `full_content`, the content is left out unless the message concerns the caller.
+    """
+    user, caller_id = scope.runtime.user, scope.caller.user_id
+    other: MessageObject | UnsetType | None = UNSET
+    restricted = _lacks_history(scope)
+    if message.shows_referenced and not restricted:
+        other = None
+        if referenced is not None:
+            mentioned = [user_json(user(i)) for i in referenced.mentions]
+            with_content = full_content or is_author_or_mentioned(referenced, caller_id)
+            author = user(referenced.author_id)
+            other = message_object(
+                referenced,
+                author,
+                mentioned,
+                with_content=with_content,
+                files=scope.runtime.sign_attachments(referenced.channel_id, referenced.attachments),
+            )
+            _add_marks(scope, referenced, other, attached.get(referenced.id))
+    mentioned = [user_json(user(i)) for i in message.mentions]
+    with_content = (
+        message.author_id == caller_id
+        if restricted
+        else full_content or is_author_or_mentioned(message, caller_id)
+    )
+    author = user(message.author_id)
+    files = scope.runtime.sign_attachments(message.channel_id, message.attachments)
+    rendered = message_object(
+        message, author, mentioned, other, with_content=with_content, files=files
+    )
+    add_interaction(rendered, message, user)
+    if message.forward is not None:
+        add_forwarded_mentions(rendered, map(user, message.forward.mentions))
+    return _add_marks(scope, message, rendered, attached.get(message.id))
+
+
+def poll_votes(poll: Poll, attached: MessageMarks | None) -> tuple[list[int], list[int]]:
+    """Return the number of votes for each answer, and the IDs of the reader's answers."""
+    tallies = {tally.name: tally for tally in attached.tallies} if attached else {}
+    found = {id: tallies.get(vote_mark(id)) for id in poll.answer_ids}
+    counts = [0 if tally is None else tally.count for tally in found.values()]
+    return counts, [id for id, tally in found.items() if tally is not None and tally.mine]
+
+
+def _add_marks(
+    scope: GuildScope, message: Message, rendered: MessageObject, attached: MessageMarks | None
+) -> MessageObject:
+    """Add the pin, the reactions and the votes of a message, if it has any."""
+    if attached is None:
+        return rendered
+    if message.poll is not None and rendered.poll:
+        rendered.poll.results = results_object(message.poll, *poll_votes(message.poll, attached))
+    rendered.pinned = attached.pinned_at_ms is not None
+    emojis = scope.snapshot.emojis
+    reactions = [
+        reaction_object(
+            emoji_from_mark(tally.name, tally.label, emojis), tally.count, mine=tally.mine
+        )
+        for tally in attached.tallies
+        if tally.name.startswith(REACTION_PREFIX)
+    ]
+    if reactions:
+        rendered.reactions = reactions
+    return rendered

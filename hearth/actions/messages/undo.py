@@ -1,0 +1,268 @@
+"""Keeps copies of the messages that moderators delete, and puts them back.
+
+A copy is in SQL before its message leaves the log, and the message is back in the log before the
+copy is deleted. A crash in between leaves both, never neither.
+"""
+
+import asyncio
+from collections.abc import AsyncGenerator, Callable, Sequence
+from contextlib import asynccontextmanager, suppress
+
+from hearth.actions.messages.files.attachments import attachment_rows
+from hearth.actions.messages.render import try_decode_message
+from hearth.core.commits import Entity
+from hearth.core.errors import ApiError
+from hearth.core.events.base import Event
+from hearth.core.guilds.audit_log import AuditAction
+from hearth.core.messages.erasure.redaction import as_copy
+from hearth.core.messages.events import ChannelPinsUpdate, MessagesRestore
+from hearth.core.messages.log import (
+    EntryExistsError,
+    EntryKind,
+    EntryNotFoundError,
+    LogEntry,
+    MessageMarks,
+)
+from hearth.core.messages.models import Message
+from hearth.core.messages.record import encode_record
+from hearth.core.moderation.undo.models import (
+    ModeratorAction,
+    RetainedBlob,
+    RetainedMark,
+    RetainedMessage,
+)
+from hearth.core.ports.errors import DatabaseUnavailableError
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import ChannelScope, GuildScope
+
+RESTORE_BATCH_SIZE = 100
+"""Messages that are restored in one step."""
+
+MARK_PAGE_SIZE = 5000
+"""Users of a mark that are read at a time."""
+
+UndoActionResolver = Callable[[Message], ModeratorAction | None]
+"""Return the action that keeps a message, or None if the message is to be erased."""
+
+
+def new_moderator_action(
+    scope: GuildScope, kind: AuditAction, target_id: int, id: int | None = None
+) -> ModeratorAction:
+    """Return an action of the caller whose only effect is the deletion of messages."""
+    return ModeratorAction(
+        id=id or scope.runtime.make_id(),
+        guild_id=scope.guild.id,
+        user_id=scope.caller.user_id,
+        action_type=kind,
+        target_id=target_id,
+        reason=scope.reason,
+    )
+
+
+def begin_deletion(scope: GuildScope, kind: AuditAction, target_id: int) -> UndoActionResolver:
+    """Start one action for all messages that the caller deletes now.
+
+    The caller's own messages are not kept, nor those that the operator deletes.
+    """
+    caller_id = scope.caller.user_id
+    if not caller_id or scope.snapshot.guild is None:
+        return lambda message: None
+    action = new_moderator_action(scope, kind, target_id)
+    return lambda message: None if message.author_id == caller_id else action
+
+
+@asynccontextmanager
+async def retain_for_undo(
+    scope: GuildScope, messages: Sequence[Message], action_of: UndoActionResolver
+) -> AsyncGenerator[list[Message]]:
+    """Store copies of messages of one channel, and yield those that the block must delete at once.
+
+    Left out are messages that are gone meanwhile, and those of an action that was undone.
+    """
+    runtime = scope.runtime
+    actions = {action.id: action for message in messages if (action := action_of(message))}
+    if not actions:
+        yield list(messages)
+        return
+    async with undo_lock(scope):
+        stored = await runtime.metadata.get_moderator_actions(scope.guild.id, actions)
+        actions |= {each.id: each for each in stored}
+        new: list[Entity] = [action for action in actions.values() if action not in stored]
+        actions_by_message = {
+            message.id: actions[action.id] for message in messages if (action := action_of(message))
+        }
+        to_delete = [
+            message
+            for message in messages
+            if message.id not in actions_by_message or not actions_by_message[message.id].undone
+        ]
+        copied: dict[int, Message] = {}
+        # Repeat until the copies are current: an author can edit or delete a message meanwhile.
+        while True:
+            to_delete = [
+                current for each in to_delete if (current := _reload_message(runtime, each))
+            ]
+            to_copy = {each.id: each for each in to_delete if each.id in actions_by_message}
+            if to_copy == copied:
+                break
+            stale = [_undo_copy(each, actions_by_message[id].id) for id, each in copied.items()]
+            rows = await _undo_rows(runtime, [*to_copy.values()], actions_by_message)
+            await runtime.write([*new, *rows], stale)
+            copied = to_copy
+        yield to_delete
+
+
+def undo_lock(scope: GuildScope) -> asyncio.Lock:
+    """Return the lock that keeps a guild's deletions and restores apart."""
+    return scope.runtime.messages.undo_locks.setdefault(scope.aggregate.id, asyncio.Lock())
+
+
+def _reload_message(runtime: Runtime, message: Message) -> Message | None:
+    return try_decode_message(runtime.log.get(message.channel_id, message.id))
+
+
+def _undo_copy(
+    message: Message, action_id: int, pinned_at_ms: int | None = None, *marks: RetainedMark
+) -> RetainedMessage:
+    return RetainedMessage(
+        id=message.id,
+        action_id=action_id,
+        channel_id=message.channel_id,
+        author_id=None if message.by_webhook else message.author_id,
+        record=encode_record(message),
+        pinned_at_ms=pinned_at_ms,
+        marks=marks,
+    )
+
+
+async def _undo_rows(
+    runtime: Runtime, messages: Sequence[Message], actions_by_message: dict[int, ModeratorAction]
+) -> list[Entity]:
+    """Return the rows that keep messages with their pins, marks and files."""
+    if not messages:
+        return []
+    ids = sorted(message.id for message in messages)
+    attached = await runtime.log.load_marks(messages[0].channel_id, ids, 0, cold=True)
+    rows: list[Entity] = []
+    for message in messages:
+        action_id, message_marks = (
+            actions_by_message[message.id].id,
+            attached.get(message.id, MessageMarks()),
+        )
+        marks = [
+            RetainedMark(
+                tally.name, tally.label, await _load_mark_users(runtime, message, tally.name)
+            )
+            for tally in message_marks.tallies
+        ]
+        rows.append(_undo_copy(message, action_id, message_marks.pinned_at_ms, *marks))
+        # The journal's consumer may not have seen a forward before its deletion.
+        rows += filter(None, [as_copy(message)])
+        rows += [
+            RetainedBlob(
+                action_id=action_id, name=str(file.id), blob=file.blob, message_id=message.id
+            )
+            for file in message.attachments
+        ]
+    return rows
+
+
+async def _load_mark_users(runtime: Runtime, message: Message, name: bytes) -> tuple[int, ...]:
+    """Return all users who set a mark."""
+    users: list[int] = []
+    while True:
+        after = users[-1] if users else 0
+        page = await runtime.log.mark_users(
+            message.channel_id, message.id, name, after, MARK_PAGE_SIZE
+        )
+        users += page
+        if len(page) < MARK_PAGE_SIZE:
+            return tuple(users)
+
+
+async def erase_undo_copies(scope: ChannelScope, message_id: int) -> bool:
+    """Erase the copies of a message for its author or the operator; return whether it had any."""
+    caller_id, channel_id = scope.caller.user_id, scope.channel.id
+    # Authors can delete their messages while the database is away.
+    with suppress(DatabaseUnavailableError, ApiError):
+        copies = await scope.runtime.metadata.list_retained_copies(message_id)
+        own = [
+            copy
+            for copy in copies
+            if copy.channel_id == channel_id and caller_id in (0, copy.author_id)
+        ]
+        if own:
+            await scope.runtime.write([], own)
+            return True
+    return False
+
+
+async def restore_messages(scope: GuildScope, action_ids: Sequence[int]) -> None:
+    """Put the kept messages of undone actions back under their IDs. A repetition does no harm."""
+    metadata = scope.runtime.metadata
+    # A running deletion ends its page first. Afterwards it finds its action undone.
+    async with undo_lock(scope):
+        counts = await metadata.count_retained_messages(action_ids)
+    restored: dict[int, list[int]] = {}
+    pinned: set[int] = set()
+    try:
+        for action_id in counts:
+            while True:
+                async with undo_lock(scope):
+                    if not (
+                        page := await metadata.list_retained_messages(action_id, RESTORE_BATCH_SIZE)
+                    ):
+                        break
+                    await _restore_batch(scope, page)
+                for retained in page:
+                    restored.setdefault(retained.channel_id, []).append(retained.id)
+                pinned.update(
+                    retained.channel_id for retained in page if retained.pinned_at_ms is not None
+                )
+    finally:
+        # One event for each channel, because clients then load the channel again.
+        events: list[Event] = [MessagesRestore(id, tuple(ids)) for id, ids in restored.items()]
+        for channel_id in restored:
+            await scope.runtime.archived_threads.load(scope.aggregate, channel_id)
+        if events:
+            scope.publish([*events, *map(ChannelPinsUpdate, pinned)])
+
+
+async def _restore_batch(scope: GuildScope, page: Sequence[RetainedMessage]) -> None:
+    runtime = scope.runtime
+    files: list[Entity] = []
+    posted: list[asyncio.Future[None]] = []
+    try:
+        for kept in page:
+            if (message := try_decode_message(kept.record)) is None:
+                continue
+            if _reload_message(runtime, message) is None:
+                channel_id, author_id = message.channel_id, message.author_id
+                files += attachment_rows(message.id, channel_id, author_id, message.attachments)
+                entry = LogEntry(EntryKind.RESTORE, channel_id, message.id, kept.record)
+                posted.append(runtime.append(scope.aggregate, entry))
+            posted += [
+                runtime.append(scope.aggregate, each)
+                for each in _mark_entries(kept, runtime.wall_ms())
+            ]
+    finally:
+        outcomes = await asyncio.gather(*posted, return_exceptions=True)
+    for outcome in outcomes:
+        if outcome is not None and not isinstance(outcome, EntryExistsError | EntryNotFoundError):
+            raise outcome
+    await runtime.write(files, page)
+
+
+def _mark_entries(kept: RetainedMessage, now_ms: int) -> list[LogEntry]:
+    """Return the entries that put the marks and the pin of a message back."""
+    key = kept.channel_id, kept.id
+    entries = [
+        LogEntry(
+            EntryKind.MARK, *key, name=mark.name, label=mark.label, user_id=user_id, at_ms=now_ms
+        )
+        for mark in kept.marks
+        for user_id in mark.user_ids
+    ]
+    if kept.pinned_at_ms is not None:
+        entries.append(LogEntry(EntryKind.PIN, *key, at_ms=kept.pinned_at_ms))
+    return entries

@@ -1,0 +1,205 @@
+"""The members page: search, filters and pages over the members in memory."""
+
+import asyncio
+from collections.abc import AsyncIterator, Callable, Iterable, Sequence
+from operator import attrgetter
+
+from hearth.actions.guilds.members import SEARCH_BATCH_SIZE, require_members_intent
+from hearth.actions.moderation.scopes import MemberSignals, ModeratorScope, load_signals
+from hearth.actions.users.last_seen import is_recently_active, today
+from hearth.core.errors import UNKNOWN_ROLE
+from hearth.core.guilds.members import Member, member_object
+from hearth.core.moderation.member_records import (
+    DAY_MS,
+    MemberPageQuery,
+    RosterEntry,
+    RosterObject,
+    RosterQuery,
+    day_to_date,
+)
+from hearth.core.operations import operation
+from hearth.core.rate_limits import Rate
+from hearth.core.serialization import parse_timestamp
+from hearth.core.text.words import fold
+from hearth.core.users.models import User
+from hearth.runtime.scopes import GuildScope
+
+MemberFilter = Callable[[Sequence[Member]], list[Member]]
+"""Return those of some members who fit. A call for each member would take twice as long."""
+
+_sort_key: Callable[[Member], tuple[int, int]] = attrgetter("joined_at_ms", "user_id")
+
+
+@operation("GET", "/guilds/{guild_id}/members/find", rate=Rate(30, per=10))
+async def find_guild_members(scope: ModeratorScope, query: RosterQuery) -> RosterObject:
+    """Return members by name, role, time of joining, last activity and signals; for moderators.
+
+    The search finds any part of a present or former name, and user IDs.
+    """
+    await require_members_intent(scope)
+    signals = await load_signals(scope)
+    filters = [*_attribute_filters(scope, query)]
+    if query.flagged:
+        filters.append(lambda batch: [*filter(signals.has_any, batch)])
+    if query.active_days is not None:
+        filters.append(_negate(await inactivity_filter(scope, query.active_days)))
+    if query.inactive_days is not None:
+        filters.append(await inactivity_filter(scope, query.inactive_days))
+    text = fold(query.query.strip().removeprefix("@"))
+    if text:
+        former_matches, current_matches = await asyncio.gather(
+            scope.runtime.metadata.search_former_names(scope.guild.id, text),
+            _search_user_names([*scope.snapshot.users.values()], text),
+        )
+        by_id = {int(text)} if text.isascii() and text.isdecimal() else set[int]()
+        filters.append(_name_filter(text, former_matches | current_matches | by_id))
+    return await build_member_page(scope, filters, query, signals, text)
+
+
+def _attribute_filters(scope: GuildScope, query: RosterQuery) -> Iterable[MemberFilter]:
+    """Yield the filters that read only the members themselves."""
+    role_id = query.role_id
+    if role_id is not None and scope.get_role(role_id, UNKNOWN_ROLE).id != scope.guild.id:
+        yield lambda batch: [each for each in batch if role_id in each.roles]
+    if query.without_role:
+        yield lambda batch: [each for each in batch if not each.roles]
+    if (after_ms := parse_timestamp(query.joined_after or "")) is not None:
+        yield lambda batch: [each for each in batch if each.joined_at_ms >= after_ms]
+    if (before_ms := parse_timestamp(query.joined_before or "")) is not None:
+        yield lambda batch: [each for each in batch if each.joined_at_ms < before_ms]
+
+
+async def _search_user_names(users: Sequence[User], text: str) -> set[int]:
+    """Return the IDs of the users with `text` in a name. Other work runs in between.
+
+    A pass over all users is faster than finding the user of each member.
+    """
+    found: set[int] = set()
+    for start in range(0, len(users), SEARCH_BATCH_SIZE):
+        found |= {
+            each.id
+            for each in users[start : start + SEARCH_BATCH_SIZE]
+            if text in fold(each.username) or (each.global_name and text in fold(each.global_name))
+        }
+        await asyncio.sleep(0)
+    return found
+
+
+def _name_filter(text: str, also: set[int]) -> MemberFilter:
+    """Return the filter for members with `text` in their nickname, and for those in `also`."""
+    return lambda batch: [
+        each for each in batch if each.user_id in also or (each.nick and text in fold(each.nick))
+    ]
+
+
+async def inactivity_filter(scope: GuildScope, days: int) -> MemberFilter:
+    """Return the filter for members who neither joined nor used the server in the last `days`.
+
+    Whole days count, so these members have been away for at least this long.
+    """
+    runtime = scope.runtime
+    since_day = today(runtime) - days
+    # Read first: these users leave the set once their visits are saved, which can happen below.
+    unsaved = set(runtime.activity.visitors)
+    saved = await runtime.metadata.get_active_member_ids(scope.guild.id, since_day)
+    since_ms = since_day * DAY_MS
+    return lambda batch: [
+        each
+        for each in batch
+        if each.joined_at_ms < since_ms
+        and each.user_id not in saved
+        and each.user_id not in unsaved
+        and not is_recently_active(runtime, each.user_id)
+    ]
+
+
+def _negate(member_filter: MemberFilter) -> MemberFilter:
+    def others(batch: Sequence[Member]) -> list[Member]:
+        matched = {each.user_id for each in member_filter(batch)}
+        return [each for each in batch if each.user_id not in matched]
+
+    return others
+
+
+async def get_last_active(scope: GuildScope, user_ids: Sequence[int]) -> dict[int, str]:
+    """Return the date on which each of these members last used the server, if it is known."""
+    runtime = scope.runtime
+    present = {
+        user_id: today(runtime) for user_id in user_ids if is_recently_active(runtime, user_id)
+    }
+    days = await runtime.metadata.get_last_seen_days(user_ids) | present
+    return {user_id: day_to_date(day) for user_id, day in days.items()}
+
+
+async def filter_members(
+    scope: GuildScope, filters: Sequence[MemberFilter], *, backwards: bool = False
+) -> AsyncIterator[list[Member]]:
+    """Yield the members who fit all filters, in parts. Other work runs between two parts."""
+    # A copy, because members can join and leave meanwhile.
+    all_members = scope.snapshot.members.values()
+    members = list(reversed(all_members) if backwards else all_members)
+    for start in range(0, len(members), SEARCH_BATCH_SIZE):
+        batch = members[start : start + SEARCH_BATCH_SIZE]
+        for member_filter in filters:
+            batch = member_filter(batch)
+        yield batch
+        await asyncio.sleep(0)
+
+
+async def build_member_page(
+    scope: GuildScope,
+    filters: Sequence[MemberFilter],
+    query: MemberPageQuery,
+    signals: MemberSignals,
+    text: str = "",
+) -> RosterObject:
+    """Return one page of the members who fit all filters. `text` is the folded search."""
+    page, total = await _select_page(scope, filters, query)
+    has_more, page = len(page) > query.limit, page[: query.limit]
+    ids = [each.user_id for each in page]
+    active = await get_last_active(scope, ids)
+    former_matches: dict[int, str] = {}
+    if text:
+        current_matches = await _search_user_names(
+            [scope.aggregate.user(each) for each in ids], text
+        )
+        named = {each.user_id for each in _name_filter(text, current_matches)(page)}
+        others = set(ids) - named
+        former_matches = await scope.runtime.metadata.get_matching_former_names(
+            scope.guild.id, others, text
+        )
+    entries = [
+        RosterEntry(
+            member=member_object(each, scope.aggregate.user(each.user_id)),
+            last_active=active.get(each.user_id),
+            signals=signals.for_user(each.user_id, each),
+            former_name=former_matches.get(each.user_id),
+        )
+        for each in page
+    ]
+    cursor = "-".join(map(str, _sort_key(page[-1]))) if has_more else None
+    return RosterObject(members=entries, total=total, next=cursor)
+
+
+async def _select_page(
+    scope: GuildScope, filters: Sequence[MemberFilter], query: MemberPageQuery
+) -> tuple[list[Member], int]:
+    """Return the members of a page and the one after them, and the number of all who fit."""
+    newest = query.order == "newest"
+    after = None if query.after is None else tuple(map(int, query.after.split("-")))
+    page: list[Member] = []
+    total = 0
+    # Members are roughly in the order of joining, so the first parts decide most of the page.
+    async for part in filter_members(scope, filters, backwards=newest):
+        total += len(part)
+        batch = part
+        if len(page) > query.limit:
+            edge_ms = page[-1].joined_at_ms
+            if newest:
+                batch = [each for each in batch if each.joined_at_ms >= edge_ms]
+            else:
+                batch = [each for each in batch if each.joined_at_ms <= edge_ms]
+        if after is not None:
+            batch = [m for m in batch if (_sort_key(m) < after if newest else _sort_key(m) > after)]
+        page = sorted(page + batch, key=_sort_key, reverse=newest)[: query.limit + 1]
+    return page, total

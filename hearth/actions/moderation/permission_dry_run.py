@@ -1,0 +1,199 @@
+"""Tries a change of permissions without saving it: who gains and loses sight of which channels."""
+
+import asyncio
+from collections import ChainMap
+from typing import cast
+
+from msgspec import Struct
+from msgspec.structs import replace
+
+from hearth.actions.guilds.channels import synced_channels
+from hearth.actions.guilds.roles import require_role_below_caller
+from hearth.actions.moderation.member_search import filter_members
+from hearth.core.errors import (
+    INVALID_ROLE,
+    UNKNOWN_CHANNEL,
+    UNKNOWN_ROLE,
+    ApiError,
+    missing_permissions,
+)
+from hearth.core.guilds.channels import Channel, OverwriteType
+from hearth.core.guilds.members import Member, member_object
+from hearth.core.guilds.models import Snapshot
+from hearth.core.moderation.view_as import (
+    PermissionDryRunForm,
+    PermissionDryRunObject,
+    VisibilityChangeObject,
+)
+from hearth.core.operations import operation
+from hearth.core.permissions import P
+from hearth.core.rate_limits import Rate
+from hearth.core.visibility import VisibilityIndex, build_visibility, cohort_key, visible_channels
+from hearth.runtime.scopes import GuildScope
+
+MAX_SAMPLE_MEMBERS = 20
+"""Maximum members that an effect names."""
+
+COHORT_BATCH_SIZE = 200
+"""Number of new sets of roles that are compared in one step of the event loop."""
+
+
+class _Group(Struct):
+    """Members who gain the same channels, or lose the same ones."""
+
+    count: int = 0
+    sample: list[Member] = []
+    has_caller: bool = False
+
+
+_Groups = dict[int, _Group]
+"""Groups by their set of channels, as bits of the views."""
+
+
+@operation("POST", "/guilds/{guild_id}/permissions/dry-run", rate=Rate(20, per=10))
+async def dry_run_permissions(
+    scope: GuildScope, body: PermissionDryRunForm
+) -> PermissionDryRunObject:
+    """Return who would gain and lose sight of channels by a change. Needs MANAGE_ROLES.
+
+    Nothing is saved. The reply leaves out the channels that the caller does not see now.
+    """
+    # Threads follow their channels, so they need no lines of their own.
+    before = replace(scope.snapshot, threads={}, archived={})
+    changed: dict[int, Member] = {}
+    if body.change in ("overwrites", "sync"):
+        after = _simulate_overwrites(scope, before, body)
+    else:
+        after = _simulate_role_change(scope, before, body, changed)
+    # The views of capped bots read the roles of their sponsors.
+    members = cast("dict[int, Member]", ChainMap(changed, before.members))
+    visibility = build_visibility(before), build_visibility(replace(after, members=members))
+    gains, losses = await _diff_visibility(scope, *visibility, changed)
+    return PermissionDryRunObject(
+        gains=await _build_effects(scope, visibility[0], gains),
+        losses=await _build_effects(scope, visibility[0], losses),
+    )
+
+
+def _simulate_role_change(
+    scope: GuildScope, before: Snapshot, body: PermissionDryRunForm, changed: dict[int, Member]
+) -> Snapshot:
+    """Return the guild after a change of a role. Members with other roles go into `changed`."""
+    scope.require(P.MANAGE_ROLES)
+    role = scope.get_role(body.role_id or 0, UNKNOWN_ROLE)
+    require_role_below_caller(scope, role)
+    if body.change == "role":
+        roles = before.roles | {role.id: replace(role, permissions=body.permissions or 0)}
+        return replace(before, roles=roles)
+    if role.id == scope.guild.id:
+        raise ApiError(INVALID_ROLE)
+    if body.change == "delete_role":
+        # Members can keep the ID: it has no effect without the role and its overwrites.
+        rule = role.id, OverwriteType.ROLE
+        channels = {
+            id: replace(one, overwrites=tuple(o for o in one.overwrites if (o.id, o.type) != rule))
+            for id, one in before.channels.items()
+        }
+        roles = {id: each for id, each in before.roles.items() if id != role.id}
+        return replace(before, roles=roles, channels=channels)
+    for member in filter(None, map(before.members.get, body.user_ids or ())):
+        role_ids = (
+            {*member.roles, role.id} if body.change == "give_role" else {*member.roles} - {role.id}
+        )
+        changed[member.user_id] = replace(member, roles=tuple(sorted(role_ids)))
+    return before
+
+
+def _simulate_overwrites(
+    scope: GuildScope, before: Snapshot, body: PermissionDryRunForm
+) -> Snapshot:
+    """Return the guild after a channel, and those synced with it, got other overwrites."""
+    channel = _get_visible_channel(scope, body.channel_id)
+    if not scope.permissions_in(channel) & P.MANAGE_ROLES:
+        raise missing_permissions(P.MANAGE_ROLES)
+    if body.change == "sync":
+        overwrites = _get_visible_channel(scope, body.parent_id).overwrites
+    else:
+        wanted = {each.id: each.to_overwrite() for each in body.permission_overwrites or ()}
+        overwrites = tuple(wanted.values())
+    changed = [channel, *synced_channels(before, channel)]
+    channels = {each.id: replace(each, overwrites=overwrites) for each in changed}
+    return replace(before, channels=before.channels | channels)
+
+
+def _get_visible_channel(scope: GuildScope, channel_id: int | None) -> Channel:
+    """Return a channel of the guild. A hidden one is as unknown as one that does not exist."""
+    channel = scope.snapshot.channels.get(channel_id or 0)
+    if channel is None or not scope.permissions_in(channel) & P.VIEW_CHANNEL:
+        raise ApiError(UNKNOWN_CHANNEL)
+    return channel
+
+
+async def _diff_visibility(
+    scope: GuildScope, before: VisibilityIndex, after: VisibilityIndex, changed: dict[int, Member]
+) -> tuple[_Groups, _Groups]:
+    """Return the groups that gain channels and those that lose some. Each cohort is asked once."""
+    guild, caller = scope.guild, scope.member
+    visible = (
+        before.all_channels
+        if caller is None
+        else visible_channels(before, caller.roles, caller.user_id)
+    )
+    gains: _Groups = {}
+    losses: _Groups = {}
+    known: dict[object, list[_Group]] = {}
+    individual_ids = after.special_users | changed.keys() | {scope.caller.user_id}
+
+    def groups_of(member: Member) -> list[_Group]:
+        user_id = member.user_id
+        had = visible_channels(before, member.roles, user_id) & visible
+        has = visible_channels(after, changed.get(user_id, member).roles, user_id) & visible
+        moved = (gains, has & ~had), (losses, had & ~has)
+        found = [groups.setdefault(bits, _Group()) for groups, bits in moved if bits]
+        for group in found:
+            group.has_caller |= user_id == scope.caller.user_id
+        return found
+
+    async for batch in filter_members(scope, ()):
+        for member in batch:
+            key = (
+                member.user_id
+                if member.user_id in individual_ids
+                else cohort_key(before, guild, member)
+            )
+            groups = known.get(key)
+            if groups is None:
+                groups = known[key] = groups_of(member)
+                if len(known) % COHORT_BATCH_SIZE == 0:
+                    await asyncio.sleep(0)
+            for group in groups:
+                group.count += 1
+                if group.count <= MAX_SAMPLE_MEMBERS:
+                    group.sample.append(member)
+    return gains, losses
+
+
+async def _build_effects(
+    scope: GuildScope, visibility: VisibilityIndex, groups: _Groups
+) -> list[VisibilityChangeObject]:
+    """Return one effect for each set of channels that concerns the same members."""
+    channels: dict[tuple[int, ...], list[str]] = {}
+    for index, channel_id in enumerate(visibility.channel_ids):
+        if affected := tuple(bits for bits in groups if bits >> index & 1):
+            channels.setdefault(affected, []).append(str(channel_id))
+            await asyncio.sleep(0)
+    found: list[VisibilityChangeObject] = []
+    for affected, channel_ids in channels.items():
+        batch = [groups[bits] for bits in affected]
+        first = [member for group in batch[:MAX_SAMPLE_MEMBERS] for member in group.sample][
+            :MAX_SAMPLE_MEMBERS
+        ]
+        effect = VisibilityChangeObject(
+            channel_ids=channel_ids,
+            count=sum(group.count for group in batch),
+            members=[member_object(each, scope.aggregate.user(each.user_id)) for each in first],
+            includes_you=any(group.has_caller for group in batch),
+        )
+        found.append(effect)
+        await asyncio.sleep(0)
+    return sorted(found, key=lambda effect: -effect.count)

@@ -1,0 +1,78 @@
+"""The scope of the members page and the panel for a person, and the signals that both show."""
+
+from msgspec import Struct
+
+from hearth.core.errors import MISSING_PERMISSIONS, ApiError
+from hearth.core.guilds.members import Hold, Member
+from hearth.core.moderation.member_records import Signal
+from hearth.core.permissions import P
+from hearth.runtime.scopes import GuildScope
+
+MODERATOR_PERMISSIONS = (
+    P.KICK_MEMBERS
+    | P.BAN_MEMBERS
+    | P.MODERATE_MEMBERS
+    | P.MANAGE_MESSAGES
+    | P.MANAGE_ROLES
+    | P.MANAGE_GUILD
+)
+"""Each of these permissions in the guild makes a member a moderator."""
+
+_SUSPECT_HOLDS = Hold.QUEUE | Hold.AUTOMOD
+
+
+class ModeratorScope(GuildScope):
+    """For the moderators of the guild `guild_id`."""
+
+    def authorize(self) -> None:
+        super().authorize()
+        if not self.permissions & MODERATOR_PERMISSIONS:
+            raise ApiError(MISSING_PERMISSIONS)
+        self.require(self.permissions & MODERATOR_PERMISSIONS)
+
+
+class MemberSignals(Struct, frozen=True):
+    """The reasons to look at members of one guild, at one moment."""
+
+    flagged: set[int]
+    reported: set[int]
+    wall_ms: int
+
+    def has_any(self, member: Member) -> bool:
+        """Return whether `for_user` has a signal for a member; fast enough to ask for all
+        members.
+        """
+        return (
+            member.user_id in self.flagged
+            or member.user_id in self.reported
+            or bool(member.holds & _SUSPECT_HOLDS)
+            or (member.communication_disabled_until_ms or 0) > self.wall_ms
+        )
+
+    def for_user(self, user_id: int, member: Member | None) -> list[Signal]:
+        """Return the signals of a person, member or not."""
+        holds = 0 if member is None else member.holds
+        until_ms = None if member is None else member.communication_disabled_until_ms
+        found: dict[Signal, object] = {
+            "flagged": user_id in self.flagged,
+            "reported": user_id in self.reported,
+            "timed_out": (until_ms or 0) > self.wall_ms,
+            "queued": holds & Hold.QUEUE,
+            "automod": holds & Hold.AUTOMOD,
+        }
+        return [signal for signal, holds_now in found.items() if holds_now]
+
+
+async def load_signals(scope: GuildScope) -> MemberSignals:
+    """Return the signals of a guild. Moderators do not learn of flags and reports on themselves."""
+    metadata, me = scope.runtime.metadata, scope.caller.user_id
+    flagged = await metadata.get_flagged_user_ids(scope.guild.id)
+    member, wall_ms = scope.member, scope.runtime.wall_ms()
+    reported = {
+        subject.user_id
+        for subject in await metadata.get_report_subjects(scope.guild.id)
+        if subject.user_id
+        and (not member or subject.is_visible_to(scope.snapshot, member, wall_ms))
+    }
+    flagged.discard(me)
+    return MemberSignals(flagged, reported, wall_ms)

@@ -1,0 +1,1 @@
+"""Reverts moderator actions: plans the changes in a draft, then commits them."""

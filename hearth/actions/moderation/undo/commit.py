@@ -1,0 +1,321 @@
+"""Turns the draft of an undo into one commit, with its events and audit entries."""
+
+import asyncio
+from collections.abc import Sequence
+from contextlib import suppress
+
+from msgspec import Struct
+from msgspec.structs import replace
+
+from hearth.actions.guilds import channels, members, roles
+from hearth.actions.messages.automod import find_profile_violation, with_hold
+from hearth.actions.messages.thread_activity import (
+    MAX_MEMBERS_PER_THREAD,
+    eligible_thread_members,
+    new_thread_members,
+)
+from hearth.actions.moderation.undo.draft import UndoDraft
+from hearth.actions.moderation.undo.step import UndoStep
+from hearth.actions.threads.update import set_thread_flag, thread_audit
+from hearth.core.commits import Entity
+from hearth.core.community.models import SCREENING_FEATURE
+from hearth.core.errors import ApiError
+from hearth.core.events.base import Event
+from hearth.core.guilds.audit_log import AuditAction as A
+from hearth.core.guilds.bans import Ban
+from hearth.core.guilds.channels import Channel
+from hearth.core.guilds.events import (
+    ChannelUpdate,
+    GuildBanAdd,
+    GuildBanRemove,
+    GuildMemberAdd,
+    GuildMemberRemove,
+    GuildMemberUpdate,
+    GuildRoleCreate,
+    GuildRoleDelete,
+    GuildRoleUpdate,
+    GuildUpdate,
+)
+from hearth.core.guilds.members import Hold, Member
+from hearth.core.guilds.roles import Role
+from hearth.core.ids import MAX_ID
+from hearth.core.moderation.undo.effects import EntityChange
+from hearth.core.moderation.undo.models import DeletedChannel, MembersRemoved, ModeratorAction
+from hearth.core.patch import FieldChange
+from hearth.core.threads.events import ThreadCreate, ThreadMembersUpdate
+from hearth.core.threads.models import Thread, ThreadFilter, ThreadMember
+from hearth.core.threads.snapshots import thread_rows
+from hearth.core.voice.events import VoiceStateUpdate
+from hearth.core.webhooks.models import webhooks_in_channel
+from hearth.runtime.moderation.offboarding import pardon
+from hearth.runtime.moderation.undo import record_action
+from hearth.runtime.scopes import AuditDraft, GuildScope
+
+_INVERSE_PAIRS = ((10, 12), (13, 15), (22, 23), (30, 32))
+"""Types of audit entries that take each other back: channels, overwrites, bans and roles."""
+
+INVERSE_ACTIONS = {**dict(_INVERSE_PAIRS), **{second: first for first, second in _INVERSE_PAIRS}}
+
+
+class UndoCommit(Struct):
+    """The parts of the commit. See `GuildScope.commit`."""
+
+    scope: GuildScope
+    draft: UndoDraft
+    save: list[Entity] = []
+    delete: list[Entity] = []
+    hide: list[Entity] = []
+    beside: list[Entity] = []
+    audit: list[AuditDraft] = []
+    events: list[Event] = []
+    joined: dict[int, set[int]] = {}
+    """The people who return, by the threads that they had joined."""
+    pardoned: set[int] = set()
+    """The users whose kick or ban is undone."""
+
+    async def add(self, step: UndoStep) -> None:
+        """Add the open step. The undo itself is recorded as an action of the caller."""
+        scope, action, pairs = self.scope, step.action, self.draft.step_changes()
+        inverse = ModeratorAction(
+            id=scope.runtime.make_id(),
+            guild_id=action.guild_id,
+            user_id=scope.caller.user_id or None,
+            action_type=INVERSE_ACTIONS.get(action.action_type, action.action_type),
+            target_id=action.target_id,
+            reason=scope.reason,
+            undoes=action.id,
+        )
+        self.beside += await record_action(scope.runtime, inverse, pairs)
+        restored = {new.user_id for old, new in pairs if old is None and isinstance(new, Member)}
+        for effect in action.effects:
+            for thread_id, user_id in effect.threads if isinstance(effect, MembersRemoved) else ():
+                if user_id in restored:
+                    self.joined.setdefault(thread_id, set()).add(user_id)
+        if action.action_type in (A.MEMBER_KICK, A.MEMBER_BAN_ADD) and action.target_id:
+            self.pardoned.add(action.target_id)
+        if step.is_complete:
+            self.beside.append(replace(action, undone=True))
+        if action.action_type != A.MEMBER_PRUNE:
+            self.audit += self._build_audits(pairs)
+        elif pairs:  # One entry for all, like the prune itself.
+            changes = [FieldChange("restored_members", None, len(pairs))]
+            self.audit.append(AuditDraft(A.MEMBER_UPDATE, None, changes))
+        for each in step.effects:
+            if each.kind == "messages":
+                author = int(each.user_id) if each.user_id else None
+                kind = A.MEMBER_UPDATE if author else A.CHANNEL_UPDATE
+                changes = [FieldChange("restored_messages", None, each.count)]
+                channel = self.draft.channel(action.target_id or 0)
+                self.audit.append(AuditDraft(kind, action.target_id, changes, channel=channel))
+
+    async def run(self) -> None:
+        """Commit all accepted steps."""
+        scope, draft = self.scope, self.draft
+        self._add_roles()
+        await self._add_members()
+        await self._add_channels()
+        threads = self._add_threads()
+        self._restore_raid_notice()
+        for _, guild in draft.guild.accepted_changes():
+            self.save += filter(None, [guild])
+            self.events.append(GuildUpdate())
+        for _, asset in draft.images.accepted_changes():
+            # A later step may have removed the owner of the image again.
+            if asset and (
+                draft.roles.get(asset.role_id or 0) or draft.members.get(asset.user_id or 0)
+            ):
+                (self.beside if asset.blob else self.delete).append(asset)
+        pardoned = {id for id in self.pardoned if draft.bans.get(id) is None}
+        extra = await pardon(scope.runtime, scope.snapshot, self.save, pardoned)
+        await scope.commit(
+            save=[*self.save, *extra.save],
+            delete=self.delete,
+            hide=self.hide,
+            store_only=[*self.beside, *extra.store_only],
+            audit=self.audit,
+            events=[*self.events, *extra.events],
+            recorded=True,
+        )
+        for thread in threads:
+            with suppress(ApiError):  # The disk is full. The thread works without the flag.
+                await set_thread_flag(scope, thread.parent_id or 0, thread.id, has_thread=True)
+        with suppress(ApiError):  # The disk is full. People can join or be added again.
+            await self._rejoin_threads()
+
+    async def _rejoin_threads(self) -> None:
+        """Put people back into their threads, after the commit that made them members."""
+        scope, snapshot = self.scope, self.scope.aggregate.snapshot
+        if not self.joined or snapshot is None:
+            return
+        save: list[Entity] = []
+        events: list[Event] = []
+        for thread in await scope.runtime.metadata.threads(
+            scope.guild.id, self.joined, deleted=True
+        ):
+            id, capacity = thread.channel.id, MAX_MEMBERS_PER_THREAD - len(thread.members)
+            user_ids = sorted(each for each in self.joined[id] if each in snapshot.members)[
+                :capacity
+            ]
+            save += new_thread_members(scope, id, user_ids)
+            if id in snapshot.threads and (
+                added := eligible_thread_members(snapshot, thread.channel, user_ids)
+            ):
+                events.append(ThreadMembersUpdate(id, added=tuple(added)))
+        if save:
+            await scope.commit(save=save, events=events)
+
+    def _add_roles(self) -> None:
+        for old, new in self.draft.roles.accepted_changes():
+            if new is not None:
+                self.save.append(new)
+                self.events.append(GuildRoleUpdate(new) if old else GuildRoleCreate(new))
+            elif old is not None:
+                self.delete.append(old)
+                self.events.append(GuildRoleDelete(old.id))
+
+    async def _add_members(self) -> None:
+        scope = self.scope
+        bans, changed = (
+            [*self.draft.bans.accepted_changes()],
+            [*self.draft.members.accepted_changes()],
+        )
+        # Other processes need the users for the events.
+        non_member_ids = {new.user_id for old, new in changed if new and not old}
+        non_member_ids |= {ban.user_id for pair in bans for ban in pair if ban}
+        await scope.runtime.load_users(non_member_ids)
+        if non_member_ids:
+            scope.publish((), save=[scope.aggregate.user(id) for id in non_member_ids])
+        for old, new in bans:
+            if new is not None:
+                self.save.append(new)
+                self.events.append(GuildBanAdd(new))
+            elif old is not None:
+                self.delete.append(old)
+                self.events.append(GuildBanRemove(old))
+        for index, (old, drafted) in enumerate(changed, 1):
+            if index % members.SEARCH_BATCH_SIZE == 0:
+                await asyncio.sleep(0)
+            if drafted is not None:
+                new = drafted if old else await self._refresh_holds(drafted)
+                self.save.append(new)
+                self.events.append(GuildMemberUpdate(new) if old else GuildMemberAdd(new))
+                state = scope.snapshot.voice_states.get(new.user_id)
+                if state and old and (old.mute, old.deaf) != (new.mute, new.deaf):
+                    self.events.append(VoiceStateUpdate(state, state.channel_id))
+            elif old is not None:
+                self.delete.append(old)
+                self.events.append(GuildMemberRemove(old))
+
+    async def _refresh_holds(self, member: Member) -> Member:
+        """Return somebody who comes back. Their name and the rules may have changed meanwhile."""
+        if member.holds & Hold.RULES and SCREENING_FEATURE not in self.scope.guild.features:
+            member = replace(member, holds=member.holds & ~Hold.RULES)
+        return with_hold(member, await find_profile_violation(self.scope, member))
+
+    def _restore_raid_notice(self) -> None:
+        """Show moderators the notice of the raid again if people return into its queue."""
+        draft = self.draft
+        guild = draft.guild.get(self.scope.guild.id)
+        restored = (new for old, new in draft.members.accepted_changes() if new and not old)
+        if guild and not guild.raid_detected_at_ms and any(m.holds & Hold.QUEUE for m in restored):
+            draft.guild.put(
+                guild.id, replace(guild, raid_detected_at_ms=self.scope.runtime.wall_ms())
+            )
+            draft.end_step(accept=True)
+
+    async def _add_channels(self) -> None:
+        """Add changed channels. The hub tells each session which ones it gains and loses."""
+        scope, draft = self.scope, self.draft
+        restored: list[int] = []
+        for old, new in draft.channels.accepted_changes():
+            if new is not None:
+                self.save.append(new)
+                if old is None:
+                    restored.append(new.id)
+                else:
+                    self.events.append(ChannelUpdate(new))
+            elif old is not None:
+                self.hide += [old, *webhooks_in_channel(scope.snapshot.webhooks.values(), old.id)]
+        self.beside += [new for _, new in draft.deleted.accepted_changes() if new]
+        self.beside = [
+            each
+            for each in self.beside
+            if not isinstance(each, DeletedChannel) or draft.deleted.get(each.channel_id)
+        ]
+        if restored:
+            self.delete += [DeletedChannel(channel_id=id, action_id=0) for id in restored]
+            webhooks = await scope.runtime.metadata.list_hidden_webhooks(scope.guild.id)
+            self.save += [webhook for webhook in webhooks if webhook.channel_id in restored]
+            for id in restored:
+                active = ThreadFilter(parent_id=id, archived=False)
+                self._add_active_threads(await scope.runtime.metadata.find_threads(active, MAX_ID))
+
+    def _add_threads(self) -> list[Channel]:
+        """Add the restored threads, and return them. Those of a deleted channel stay hidden."""
+        draft = self.draft
+        restored = [
+            old
+            for old, new in draft.deleted.accepted_changes()
+            if old and old.is_thread and not new
+        ]
+        for each in restored:
+            self.delete.append(DeletedChannel(channel_id=each.id, action_id=0))
+            self.audit.append(_mark_restored(thread_audit(None, each)))
+            if not each.archived and draft.channels.get(each.parent_id or 0):
+                self._add_active_threads([draft.threads[each.id]])
+                self.events.append(ThreadCreate(each.id, newly_created=False))
+        return restored
+
+    def _add_active_threads(self, threads: Sequence[Thread]) -> None:
+        """Put active threads into the snapshots, without members who are leaving the guild."""
+        self.save += [
+            row
+            for row in thread_rows(threads)
+            if not isinstance(row, ThreadMember) or self.draft.members.get(row.user_id)
+        ]
+
+    def _build_audits(self, pairs: Sequence[EntityChange]) -> list[AuditDraft]:
+        """Return the entries that the same changes would get if they were made by hand."""
+        audits: list[AuditDraft] = []
+        # The entry of a role that comes or goes stands for its members and overwrites too.
+        whole_role = any(None in pair and isinstance(pair[0] or pair[1], Role) for pair in pairs)
+        for pair in pairs:
+            match pair:
+                case (Role() | None as old, Role() | None as new) if one := old or new:
+                    kind = A.ROLE_UPDATE if old and new else A.ROLE_DELETE if old else A.ROLE_CREATE
+                    entry = AuditDraft(kind, one.id, roles.role_audit_changes(old, new))
+                    audits.append(entry if old else _mark_restored(entry))
+                case _ if whole_role:
+                    pass
+                case Channel() as old, Channel() as new:
+                    audits += channels.update_audits(old, new)
+                    audits += channels.overwrite_audits(self.scope, old, new)
+                case (Channel() | None as old, Channel() | None as new):
+                    entry = channels.channel_lifecycle_audit(old, new)
+                    audits.append(entry if old else _mark_restored(entry))
+                case Member() as old, Member() as new:
+                    audits += self._member_audits(old, new)
+                case None, Member() as new:
+                    audits.append(_mark_restored(AuditDraft(A.MEMBER_UPDATE, new.user_id)))
+                case None, Ban() as ban:
+                    audits.append(AuditDraft(A.MEMBER_BAN_ADD, ban.user_id))
+                case Ban() as ban, None:
+                    audits.append(AuditDraft(A.MEMBER_BAN_REMOVE, ban.user_id))
+                case _:
+                    pass
+        return audits
+
+    def _member_audits(self, old: Member, new: Member) -> list[AuditDraft]:
+        audits: list[AuditDraft] = []
+        if diff := members.member_audit_changes(old, new):
+            audits.append(AuditDraft(A.MEMBER_UPDATE, new.user_id, diff))
+        moved = [role for id in {*old.roles} ^ {*new.roles} if (role := self.draft.roles.get(id))]
+        if moved:
+            given = [role for role in moved if role.id in new.roles]
+            audits.append(roles.role_audit(new, given, [r for r in moved if r not in given]))
+        return audits
+
+
+def _mark_restored(entry: AuditDraft) -> AuditDraft:
+    """Return an entry that says that its target has come back, and is not new."""
+    return replace(entry, changes=[FieldChange("restored", None, True), *entry.changes])

@@ -1,0 +1,121 @@
+"""A guild as it would be after an undo. Nothing is stored until the whole draft is committed."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any, Generic, TypeVar
+
+from hearth.core.guilds.bans import Ban
+from hearth.core.guilds.channels import Channel, ChannelType
+from hearth.core.messages.files.assets import Asset
+from hearth.core.moderation.undo.effects import EntityChange
+from hearth.core.permissions import P
+from hearth.core.threads.models import Thread
+from hearth.runtime.scopes import GuildScope
+
+T = TypeVar("T")
+K = TypeVar("K")
+
+
+class Overlay(Generic[K, T]):
+    """Objects by key in three layers: as stored, after the accepted steps, and after this step."""
+
+    def __init__(self, stored: Mapping[K, T]) -> None:
+        self.stored = stored
+        self.accepted: dict[K, T | None] = {}
+        self.step: dict[K, T | None] = {}
+
+    def get(self, key: K) -> T | None:
+        """Return an object as the draft has it now."""
+        return self.step[key] if key in self.step else self._before_step(key)
+
+    def put(self, key: K, value: T | None) -> None:
+        """Change an object in this step. None deletes it."""
+        self.step[key] = value
+
+    def all(self) -> list[T]:
+        """Return all objects as the draft has them now."""
+        found = {**self.stored, **self.accepted, **self.step}
+        return [each for each in found.values() if each is not None]
+
+    def step_changes(self) -> list[tuple[T | None, T | None]]:
+        """Return the objects that this step changes, before and after it."""
+        pairs = ((self._before_step(key), new) for key, new in self.step.items())
+        return [(old, new) for old, new in pairs if old != new]
+
+    def accepted_changes(self) -> Iterator[tuple[T | None, T | None]]:
+        """Yield the objects that the accepted steps change, as stored and as they will be."""
+        for key, new in self.accepted.items():
+            if (old := self.stored.get(key)) != new:
+                yield old, new
+
+    def _before_step(self, key: K) -> T | None:
+        return self.accepted[key] if key in self.accepted else self.stored.get(key)
+
+
+class UndoDraft:
+    """The parts of a guild that an undo changes. A step takes back one action, or is dropped."""
+
+    def __init__(
+        self,
+        scope: GuildScope,
+        deleted: Sequence[Channel],
+        bans: Sequence[Ban],
+        threads: Sequence[Thread],
+    ) -> None:
+        """`bans` and `threads` are those that the actions are about, also deleted threads."""
+        self._scope = scope
+        self.threads = {thread.channel.id: thread for thread in threads}
+        snapshot = scope.snapshot
+        self.guild = Overlay({scope.guild.id: scope.guild})
+        self.channels = Overlay(snapshot.channels)
+        self.deleted = Overlay({each.id: each for each in deleted})
+        """Channels and threads that are deleted and kept."""
+        self.roles = Overlay(snapshot.roles)
+        self.members = Overlay(snapshot.members)
+        self.bans = Overlay({ban.user_id: ban for ban in bans})
+        self.images = Overlay[str, Asset]({})
+        self.message_counts: Mapping[int, Mapping[int, int]] = {}
+        """The numbers of kept messages, by action and channel."""
+        self._overlays: tuple[Overlay[int, Any], ...] = (
+            self.guild,
+            self.channels,
+            self.roles,
+            self.members,
+            self.bans,
+        )
+
+    def channel(self, id: int) -> Channel | None:
+        """Return a channel or thread, also a deleted one."""
+        thread = self.threads.get(id)
+        return thread.channel if thread else self.channels.get(id) or self.deleted.get(id)
+
+    def stored_channel(self, id: int) -> Channel | None:
+        """Return a channel as it is stored, also a deleted one. Rights are checked in this one."""
+        return self.channels.stored.get(id) or self.deleted.stored.get(id)
+
+    def permissions_in(self, id: int) -> int:
+        """Return the caller's permissions in a channel or thread, as if it were not deleted."""
+        scope, thread = self._scope, self.threads.get(id)
+        channel = self.stored_channel(thread.channel.parent_id or 0 if thread else id)
+        bits = 0 if channel is None else scope.permissions_in(channel)
+        if channel is None or not scope.has_message_access(channel):
+            bits &= ~P.MANAGE_MESSAGES
+        private = thread is not None and thread.channel.type == ChannelType.PRIVATE_THREAD
+        if thread and private and scope.caller.user_id not in thread.members:
+            return bits if bits & P.MANAGE_THREADS else 0
+        return bits
+
+    def put_channel(self, channel: Channel) -> None:
+        """Change a channel. A deleted one stays deleted."""
+        overlay = self.channels if self.channels.get(channel.id) else self.deleted
+        overlay.put(channel.id, channel)
+
+    def step_changes(self) -> list[EntityChange]:
+        """Return what this step changes."""
+        return [pair for overlay in self._overlays for pair in overlay.step_changes()]
+
+    def end_step(self, *, accept: bool) -> None:
+        """Accept or drop the changes of this step."""
+        for overlay in (*self._overlays, self.deleted, self.images):
+            if accept:
+                overlay.accepted.update(overlay.step)  # pyright: ignore[reportCallIssue, reportArgumentType]
+            overlay.step.clear()

@@ -1,0 +1,140 @@
+"""Erases what was kept for an undo once its time is over, and finishes interrupted restores."""
+
+import asyncio
+import logging
+from collections import defaultdict
+from collections.abc import Sequence
+
+from msgspec import Struct
+
+from hearth.actions.messages.settings_cleanup import start_settings_cleanup
+from hearth.actions.messages.undo import restore_messages, undo_lock
+from hearth.actions.threads.purge import restore_threads
+from hearth.core.errors import MISSING_PERMISSIONS, UNAUTHORIZED, UNKNOWN_ACTION, ApiError
+from hearth.core.ids import first_id
+from hearth.core.moderation.undo.models import ModeratorAction
+from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.permissions import P
+from hearth.core.ports.errors import StorageFullError
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.maintenance import purge_channels, redact
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import GuildScope
+
+logger = logging.getLogger(__name__)
+
+EXPIRY_INTERVAL_S = 600.0
+"""Time between two runs of the job."""
+
+BATCH_SIZE = 200
+"""Actions that are erased at a time."""
+
+
+class ActionIds(Struct):
+    """Some actions of a guild."""
+
+    ids: list[int]
+
+
+async def run_expiry(runtime: Runtime) -> None:
+    """Finish restores and erase expired actions, until cancelled."""
+    while True:
+        try:
+            await finish_restores(runtime)
+            await erase_expired(runtime)
+        except (ApiError, StorageFullError) as error:
+            logger.warning("expired actions not erased reason=%s", error)
+        except Exception:
+            logger.exception("expired actions not erased")
+        await asyncio.sleep(EXPIRY_INTERVAL_S)
+
+
+async def finish_restores(runtime: Runtime) -> None:
+    """Restore the messages that a crash or a full disk has left of undone actions."""
+    actions = await runtime.metadata.list_unfinished_restores()
+    for name in ("finish_restoring_threads", "finish_restoring"):
+        await _call_per_guild(runtime, name, actions)
+
+
+async def erase_expired(runtime: Runtime) -> None:
+    """Erase all actions whose time is over, with their channels, messages and files."""
+    before = first_id(runtime.wall_ms() - runtime.settings.keep_deleted_s * 1000)
+    while actions := await runtime.metadata.list_expired_actions(before, BATCH_SIZE):
+        await _call_per_guild(runtime, "erase_actions", actions)
+
+
+async def _call_per_guild(runtime: Runtime, name: str, actions: Sequence[ModeratorAction]) -> None:
+    ids: defaultdict[int, list[int]] = defaultdict(list)
+    for action in actions:
+        ids[action.guild_id].append(action.id)
+    for guild_id, action_ids in ids.items():
+        await dispatch(
+            runtime, OPERATIONS[name], SYSTEM, {"guild_id": guild_id}, ActionIds(action_ids)
+        )
+
+
+@operation(name="finish_restoring")
+async def finish_restoring(scope: GuildScope, body: ActionIds) -> None:
+    """Restore the remaining messages of undone actions."""
+    if scope.caller.kind != "system":
+        raise ApiError(UNAUTHORIZED)
+    await restore_messages(scope, body.ids)
+
+
+@operation(name="finish_restoring_threads", commits=True)
+async def finish_restoring_threads(scope: GuildScope, body: ActionIds) -> None:
+    """Restore the remaining threads and titles of undone actions."""
+    if scope.caller.kind != "system":
+        raise ApiError(UNAUTHORIZED)
+    await restore_threads(scope, body.ids)
+
+
+@operation(name="erase_actions", commits=True)
+async def erase_actions(scope: GuildScope, body: ActionIds) -> None:
+    """Erase actions with everything that is kept for them."""
+    if scope.caller.kind != "system":
+        raise ApiError(UNAUTHORIZED)
+    await _erase(
+        scope, await scope.runtime.metadata.get_moderator_actions(scope.guild.id, body.ids)
+    )
+
+
+@operation(name="erase_deletions", commits=True)
+async def erase_deletions(scope: GuildScope) -> None:
+    """Erase everything that moderators have deleted in a guild."""
+    if scope.caller.kind != "system":
+        raise ApiError(UNAUTHORIZED)
+    metadata, guild_id = scope.runtime.metadata, scope.guild.id
+    while actions := await metadata.list_undoable_actions(
+        guild_id, BATCH_SIZE, after=0, deleted=True
+    ):
+        await _erase(scope, actions)
+
+
+@operation("DELETE", "/guilds/{guild_id}/actions/{action_id}", commits=True)
+async def erase_moderator_action(scope: GuildScope, action_id: int) -> None:
+    """Erase what an action has deleted, before its time. Only the owner of the guild can."""
+    if scope.member is not None and scope.member.user_id != scope.guild.owner_id:
+        raise ApiError(MISSING_PERMISSIONS)
+    scope.require(P.ADMINISTRATOR)
+    actions = await scope.runtime.metadata.get_moderator_actions(scope.guild.id, [action_id])
+    if not actions or actions[0].undone:
+        raise ApiError(UNKNOWN_ACTION)
+    await _erase(scope, actions)
+
+
+async def _erase(scope: GuildScope, actions: Sequence[ModeratorAction]) -> None:
+    """Delete the rows first. After a crash, the next start purges the messages of the channels."""
+    runtime, ids = scope.runtime, {action.id for action in actions}
+    deleted = await runtime.metadata.list_deleted_channels(scope.guild.id)
+    channels = [channel for mark, channel in deleted if mark.action_id in ids]
+    deleted_ids = [channel.id for channel in channels]
+    for channel in channels:
+        deleted_ids += await runtime.metadata.thread_ids(scope.guild.id, channel.id)
+    untitled = [title.thread_id for title in await runtime.metadata.retained_titles(ids)]
+    await redact(runtime.metadata.redact_titles([*deleted_ids, *untitled]))
+    async with undo_lock(scope):
+        await runtime.write([], [*channels, *actions])
+    if channels:
+        purge_channels(runtime, deleted_ids)
+        start_settings_cleanup(runtime, deleted_ids[0] if len(deleted_ids) == 1 else None)

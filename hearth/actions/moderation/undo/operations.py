@@ -1,0 +1,202 @@
+"""Lists the actions of moderators with their effects, and takes them back."""
+
+from collections.abc import Sequence
+from contextlib import suppress
+
+from hearth.actions.messages.bulk_delete import run_shielded
+from hearth.actions.messages.undo import restore_messages
+from hearth.actions.moderation.undo.commit import UndoCommit
+from hearth.actions.moderation.undo.plan import create_draft, plan_steps
+from hearth.actions.moderation.undo.step import UndoStep
+from hearth.actions.threads.purge import restore_threads
+from hearth.core.errors import UNKNOWN_ACTION, ApiError, invalid_form
+from hearth.core.ids import created_ms, first_id
+from hearth.core.moderation.undo.forms import (
+    ActionsObject,
+    ActionsQuery,
+    ModeratorActionObject,
+    UndoEffectObject,
+    UndoForm,
+    UndoneObject,
+    UndoOwnForm,
+)
+from hearth.core.moderation.undo.models import ModeratorAction
+from hearth.core.operations import operation
+from hearth.core.permissions import P
+from hearth.core.rate_limits import Rate
+from hearth.core.serialization import timestamp
+from hearth.core.users.models import user_object
+from hearth.runtime.scopes import GuildScope
+
+MAX_ACTIONS = 10_000
+"""Maximum actions of one undo. If an account has more, a repetition takes the next ones."""
+
+MAX_INLINE_RESTORES = 1000
+"""Maximum messages that are restored before the reply. Until then, the guild's lock is held."""
+
+QUICK_UNDO_WINDOW_S = 300
+"""Seconds in which undo_my_actions finds an action."""
+
+
+@operation("GET", "/guilds/{guild_id}/actions", rate=Rate(20, per=10))
+async def list_moderator_actions(scope: GuildScope, query: ActionsQuery) -> ActionsObject:
+    """Return the actions that can be undone, each with what an undo would do.
+
+    Actions of others need VIEW_AUDIT_LOG.
+    """
+    runtime = scope.runtime
+    if query.user_id != scope.caller.user_id:
+        scope.require(P.VIEW_AUDIT_LOG)
+    after = retention_cutoff_id(scope, query.seconds)
+    page = await runtime.metadata.list_undoable_actions(
+        scope.guild.id,
+        query.limit,
+        after=after,
+        before=query.before,
+        user_id=query.user_id,
+        deleted=query.deleted,
+    )
+    actions = page if query.deleted else await _without_corrections(scope, page, after)
+    draft = await create_draft(scope, actions)
+    result = [
+        _serialize_step(step) async for step, _ in plan_steps(scope, draft, actions) if step.effects
+    ]
+    if query.deleted:
+        result = [each for each in result if any(map(_is_restorable, each.effects))]
+    user_ids = {int(each.user_id) for one in result for each in (one, *one.effects) if each.user_id}
+    await runtime.load_users(user_ids)
+    return ActionsObject(
+        actions=result,
+        users=[user_object(user) for id in sorted(user_ids) if (user := runtime.cached_user(id))],
+        before=str(page[-1].id) if len(page) == query.limit else None,
+        keep_seconds=runtime.settings.keep_deleted_s,
+    )
+
+
+@operation("POST", "/guilds/{guild_id}/actions/undo", commits=True, rate=Rate(10, per=10))
+async def undo_moderator_actions(scope: GuildScope, body: UndoForm) -> UndoneObject:
+    """Take back chosen actions, or all recent ones of an account, in one step.
+
+    The caller needs the rights to make each change by hand, and VIEW_AUDIT_LOG for others' actions.
+    """
+    metadata, me = scope.runtime.metadata, scope.caller.user_id
+    if (body.action_ids is None) == (body.user_id is None):
+        text = "Send either action_ids or user_id."
+        raise invalid_form((("action_ids",), "BASE_TYPE_REQUIRED", text))
+    if body.action_ids is None:
+        if body.user_id != me:
+            scope.require(P.VIEW_AUDIT_LOG)
+        after = retention_cutoff_id(scope, body.seconds)
+        actions = await metadata.list_undoable_actions(
+            scope.guild.id, MAX_ACTIONS, after=after, user_id=body.user_id
+        )
+        actions = await _without_corrections(scope, actions, after)
+        # Without this, a repetition would take the first undo back.
+        actions = [action for action in actions if action.user_id != me or action.undoes is None]
+    else:
+        actions = await metadata.get_moderator_actions(scope.guild.id, body.action_ids)
+        if any(action.user_id != me for action in actions):
+            scope.require(P.VIEW_AUDIT_LOG)
+        oldest = retention_cutoff_id(scope)
+        if {action.id for action in actions if action.id > oldest} != {*body.action_ids}:
+            raise ApiError(UNKNOWN_ACTION)
+    return await _undo(scope, actions, overwrite=body.overwrite)
+
+
+@operation("POST", "/guilds/{guild_id}/actions/@me/undo", commits=True, rate=Rate(10, per=10))
+async def undo_my_actions(scope: GuildScope, body: UndoOwnForm) -> UndoneObject:
+    """Take back the caller's latest timeout, kick, ban or deletion of messages of each user.
+
+    Only actions of the last five minutes count.
+    """
+    after = retention_cutoff_id(scope, QUICK_UNDO_WINDOW_S)
+    latest: dict[int | None, ModeratorAction] = {}
+    for each in await scope.runtime.metadata.list_actions_by_target(
+        scope.guild.id, body.user_ids, after
+    ):
+        is_own = each.user_id == scope.caller.user_id and each.undoes is None
+        if is_own and each.action_type == body.action_type:
+            latest.setdefault(each.target_id, each)
+    if not latest:
+        raise ApiError(UNKNOWN_ACTION)
+    return await _undo(scope, [*latest.values()], overwrite=False)
+
+
+def retention_cutoff_id(scope: GuildScope, seconds: int | None = None) -> int:
+    """Return the ID above which actions are kept, or are younger than `seconds`."""
+    keep_s = scope.runtime.settings.keep_deleted_s
+    return first_id(scope.runtime.wall_ms() - min(seconds or keep_s, keep_s) * 1000)
+
+
+async def _without_corrections(
+    scope: GuildScope, actions: Sequence[ModeratorAction], after: int
+) -> Sequence[ModeratorAction]:
+    """Return the actions without those that took back the same account's action above `after`.
+
+    Undoing such a correction would repeat the mistake.
+    """
+    ids = [action.undoes for action in actions if action.undoes and action.undoes > after]
+    if not ids:
+        return actions
+    earlier = await scope.runtime.metadata.get_moderator_actions(scope.guild.id, ids)
+    mistakes = {(each.id, each.user_id) for each in earlier if each.undoes is None}
+    return [action for action in actions if (action.undoes, action.user_id) not in mistakes]
+
+
+async def _undo(
+    scope: GuildScope, actions: Sequence[ModeratorAction], *, overwrite: bool
+) -> UndoneObject:
+    """Take back the actions that still stand, in one commit. Their messages follow."""
+    active = [action for action in actions if not action.undone]
+    draft = await create_draft(scope, active)
+    commit = UndoCommit(scope, draft)
+    response = UndoneObject(undone=[], left=[])
+    used = 0
+    async for step, accepted in plan_steps(scope, draft, active, overwrite=overwrite):
+        if accepted:
+            await commit.add(step)
+            used |= step.used_permissions
+            response.undone.append(str(step.action.id))
+        if step.is_blocked or step.has_conflict:
+            response.left.append(_serialize_step(step))
+    if response.undone:
+        scope.require_mfa(used)
+        await commit.run()
+    # Actions that were undone before may have messages left, after a full disk.
+    ids = [*map(int, response.undone), *(action.id for action in actions if action.undone)]
+    with suppress(ApiError):  # The disk is full. `finish_restores` tries again.
+        await restore_threads(scope, ids)
+    if (
+        sum(count for id in ids for count in draft.message_counts.get(id, {}).values())
+        > MAX_INLINE_RESTORES
+    ):
+        scope.runtime.tasks.start(_restore_later(scope, ids), name="restore-messages")
+    else:
+        await run_shielded(scope.runtime, restore_messages(scope, ids))
+    return response
+
+
+async def _restore_later(scope: GuildScope, action_ids: Sequence[int]) -> None:
+    with suppress(ApiError):  # The disk is full. `finish_restores` tries again.
+        await restore_messages(scope, action_ids)
+
+
+def _is_restorable(effect: UndoEffectObject) -> bool:
+    """Return whether an effect deleted something that is still kept."""
+    deleted = effect.kind in ("channel_deleted", "role_deleted", "messages")
+    return deleted and effect.outlook not in ("done", "gone")
+
+
+def _serialize_step(step: UndoStep) -> ModeratorActionObject:
+    action = step.action
+    return ModeratorActionObject(
+        id=str(action.id),
+        user_id=None if action.user_id is None else str(action.user_id),
+        action_type=action.action_type,
+        target_id=None if action.target_id is None else str(action.target_id),
+        reason=action.reason,
+        expires_at=timestamp(
+            created_ms(action.id) + step.scope.runtime.settings.keep_deleted_s * 1000
+        ),
+        effects=step.effects,
+    )

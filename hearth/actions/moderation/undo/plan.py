@@ -1,0 +1,156 @@
+"""Takes actions back in a draft, the newest first. Lists and the undo itself use the same plan."""
+
+import asyncio
+from collections.abc import AsyncIterator, Mapping, Sequence
+
+from hearth.actions.moderation.undo import revert_channels, revert_members, revert_roles
+from hearth.actions.moderation.undo.draft import UndoDraft
+from hearth.actions.moderation.undo.step import LaterChanges, UndoStep, action_conflict_keys
+from hearth.core.guilds.audit_log import AuditAction
+from hearth.core.moderation.undo.effects import effect_subject_ids
+from hearth.core.moderation.undo.models import (
+    BanChanged,
+    ChannelCreated,
+    ChannelDeleted,
+    Effect,
+    FieldChanged,
+    HoldersChanged,
+    MembersRemoved,
+    ModeratorAction,
+    OverwriteChanged,
+    RoleCreated,
+    RoleDeleted,
+)
+from hearth.core.permissions import P
+from hearth.runtime.scopes import GuildScope
+
+_FIELD_REVERTERS = {
+    "guild": revert_channels.revert_guild_field,
+    "channel": revert_channels.revert_channel_field,
+    "role": revert_roles.revert_role_field,
+    "member": revert_members.revert_member_field,
+}
+
+
+async def create_draft(scope: GuildScope, actions: Sequence[ModeratorAction]) -> UndoDraft:
+    """Return a draft of the guild as it is, with what these actions need from SQL."""
+    metadata, guild_id = scope.runtime.metadata, scope.guild.id
+    deleted = [channel for _, channel in await metadata.list_deleted_channels(guild_id)]
+    bans = await metadata.bans_for_users(guild_id, _subject_ids(actions))
+    counts = await metadata.count_retained_messages(action.id for action in actions)
+    channel_ids = {action.target_id or 0 for action in actions}.union(*counts.values())
+    draft = UndoDraft(
+        scope, deleted, bans, await metadata.threads(guild_id, channel_ids, deleted=True)
+    )
+    draft.message_counts = counts
+    return draft
+
+
+async def plan_steps(
+    scope: GuildScope,
+    draft: UndoDraft,
+    actions: Sequence[ModeratorAction],
+    *,
+    overwrite: bool = False,
+) -> AsyncIterator[tuple[UndoStep, bool]]:
+    """Yield a step for each action that the caller may know of, and whether the draft accepts it.
+
+    `actions` are standing ones, the newest first. The step is still open while it is yielded.
+    """
+    if not actions:
+        return
+    metadata, later = scope.runtime.metadata, LaterChanges()
+    chosen = {action.id for action in actions}
+    others = await metadata.list_actions_by_target(
+        scope.guild.id, _subject_ids(actions), actions[-1].id
+    )
+    # An action and its undo cancel each other out.
+    others = [other for other in others if not (other.id in chosen or other.undone or other.undoes)]
+    for action in sorted([*actions, *others], key=lambda each: -each.id):
+        accept = False
+        if action.id in chosen and _is_visible(draft, action):
+            step = UndoStep(scope, draft, action, later, overwrite=overwrite)
+            await _revert_action(step)
+            ready = any(effect.outlook == "ready" for effect in step.effects)
+            accept = not step.is_blocked and (ready or step.is_complete)
+            yield step, accept
+            draft.end_step(accept=accept)
+            await asyncio.sleep(0)
+        if not accept:
+            later.record(action.user_id, action_conflict_keys(action))
+
+
+def _subject_ids(actions: Sequence[ModeratorAction]) -> set[int]:
+    return {
+        id for action in actions for effect in action.effects for id in effect_subject_ids(effect)
+    }
+
+
+def _is_visible(draft: UndoDraft, action: ModeratorAction) -> bool:
+    """Return whether the caller may know of an action: it is in no channel that they lack."""
+    ids = [action.target_id or 0]
+    if action.action_type == AuditAction.MESSAGE_DELETE:
+        ids = [*draft.message_counts.get(action.id, ())]
+    channel_ids = [id for id in ids if draft.channel(id) is not None]
+    return not channel_ids or any(draft.permissions_in(id) & P.VIEW_CHANNEL for id in channel_ids)
+
+
+async def _revert_action(step: UndoStep) -> None:
+    metadata, action = step.scope.runtime.metadata, step.action
+    if any(isinstance(effect, MembersRemoved) for effect in action.effects):
+        kept = await metadata.list_retained_members(action.id)
+        step.members = {each.user_id: each.member for each in kept if each.member}
+    if step.members or any(_affects_icon(effect) for effect in action.effects):
+        images = await metadata.list_retained_blobs(action.id)
+        step.images = {image.name: image.asset for image in images if image.asset}
+    for effect in action.effects:
+        await _revert_effect(step, effect)
+    if counts := step.draft.message_counts.get(action.id):
+        _check_messages(step, counts)
+
+
+def _affects_icon(effect: Effect) -> bool:
+    if isinstance(effect, RoleDeleted):
+        return effect.role.icon is not None
+    return isinstance(effect, FieldChanged) and effect.field == "icon"
+
+
+async def _revert_effect(step: UndoStep, effect: Effect) -> None:
+    match effect:
+        case FieldChanged():
+            _FIELD_REVERTERS[effect.subject](step, effect)
+        case OverwriteChanged():
+            revert_channels.revert_overwrite(step, effect)
+        case ChannelCreated():
+            await revert_channels.delete_created_channel(step, effect)
+        case ChannelDeleted():
+            revert_channels.restore_channel(step, effect)
+        case HoldersChanged():
+            revert_roles.revert_holders(step, effect)
+        case RoleCreated():
+            revert_roles.delete_created_role(step, effect)
+        case RoleDeleted():
+            revert_roles.restore_role(step, effect)
+        case MembersRemoved():
+            revert_members.restore_members(step, effect)
+        case BanChanged():
+            revert_members.revert_ban(step, effect)
+
+
+def _check_messages(step: UndoStep, counts: Mapping[int, int]) -> None:
+    """Report the kept messages of an action. Restoring needs the right that deleted them."""
+    action = step.action
+    if action.action_type == AuditAction.MEMBER_BAN_ADD:
+        allowed = step.has_permission(P.BAN_MEMBERS)
+    elif action.action_type == AuditAction.MEMBER_KICK:  # Out of the raid queue.
+        allowed = step.has_permission(P.KICK_MEMBERS)
+    else:
+        allowed = all(step.has_permission(P.MANAGE_MESSAGES, channel_id) for channel_id in counts)
+    channel = step.draft.channel(*counts) if len(counts) == 1 else None
+    fields = step.describe_channel(channel)
+    id = channel.id if channel and fields else action.guild_id
+    if action.action_type != AuditAction.MESSAGE_BULK_DELETE:
+        fields["user_id"] = str(action.target_id)
+    step.report(
+        "messages", step.get_status(allowed=allowed), id, count=sum(counts.values()), **fields
+    )

@@ -1,0 +1,326 @@
+"""Emails about missed mentions and direct messages.
+
+The server looks for new mentions every half a minute, and remembers who may have missed them. When
+an email is due, it looks again at what was read, muted, deleted or hidden meanwhile.
+"""
+
+import asyncio
+import logging
+import time
+from collections.abc import Iterable
+from functools import partial
+
+from msgspec import Struct
+from msgspec.structs import replace
+
+from hearth.actions.messages.consumers.journal import throttle_since
+from hearth.actions.messages.render import try_decode_message
+from hearth.actions.notifications.evaluator import NotificationEvaluator
+from hearth.actions.notifications.recipients import RecipientCache
+from hearth.actions.notifications.summaries import get_channel_location, summarize_message
+from hearth.actions.notifications.unsubscribe import unsubscribe_url
+from hearth.actions.users.email_addresses import confirmed_address
+from hearth.core.errors import ApiError
+from hearth.core.guilds.models import Snapshot
+from hearth.core.ids import created_ms, first_id
+from hearth.core.messages.mentions import Mention
+from hearth.core.notifications.email.digests import (
+    DIGEST_DELAY_MS,
+    DigestSection,
+    digest_due_ms,
+    render_digest,
+)
+from hearth.core.notifications.email.models import Digest
+from hearth.core.notifications.formatting import MessageExcerpt
+from hearth.core.notifications.models import Decision
+from hearth.core.notifications.push.errors import DELIVERY_ERRORS
+from hearth.core.notifications.push.ports import DeliveryResult
+from hearth.core.notifications.rules import NotifiablePost, NotificationVerdict
+from hearth.core.ports.errors import StorageFullError, failure_reason
+from hearth.core.threads.access import can_read_history
+from hearth.core.users.auth.models import ACTIVE
+from hearth.runtime.runtime import Runtime
+
+logger = logging.getLogger(__name__)
+
+POLL_INTERVAL_S = 30.0
+"""Interval at which the server looks for missed messages."""
+
+LOOKBACK_MS = 50 * 3_600_000
+"""Age of the oldest mentions that are looked at after a start.
+
+A daily email has messages of the day before, and can be a day late.
+"""
+
+OVERLAP_MS = 60_000
+"""Mentions are stored a moment after their message, and not always in order."""
+
+RECHECK_DELAY_MS = 5 * 60_000
+"""Time until the server looks again at a person who is active now."""
+
+PAGE_SIZE = 1000
+MAX_MISSED_MESSAGES = 100
+"""Missed messages that are remembered for one person. The oldest are dropped first."""
+
+
+class MissedMessages(Struct, eq=False):
+    """Messages that a person may have missed: their channels by message ID."""
+
+    messages: dict[int, int]
+    next_check_ms: int
+    """When to look at this person next."""
+
+
+class DigestContent(Struct, frozen=True):
+    """The content of an email: its parts, and the decision about each message."""
+
+    sections: list[DigestSection]
+    posts: list[tuple[NotifiablePost, NotificationVerdict]]
+
+
+class DigestSender:
+    """The people who may get an email about missed messages."""
+
+    def __init__(self, runtime: Runtime) -> None:
+        self._runtime = runtime
+        self._after = first_id(runtime.wall_ms() - LOOKBACK_MS)
+        self.missed: dict[int, MissedMessages] = {}
+        self._last: dict[int, Digest] = {}
+        """Emails of this process. A full disk may have kept them from being saved."""
+
+    async def scan_mentions(self) -> None:
+        """Find new mentions, and the people whom they concern."""
+        metadata = self._runtime.metadata
+        rows = await metadata.list_mentions_after(self._after, PAGE_SIZE)
+        user_ids = await metadata.get_verified_email_user_ids() if rows else set[int]()
+        last = self._after
+        while rows:
+            started_at = time.monotonic()
+            for row in rows:
+                for user_id in await self._mentioned_users(row, user_ids):
+                    self._add(user_id, row)
+            # A page can end in the middle of a message, so the next page begins with that message.
+            last = max(rows[-1].message_id - 1, rows[0].message_id)
+            await throttle_since(started_at)
+            rows = (
+                await metadata.list_mentions_after(last, PAGE_SIZE)
+                if len(rows) == PAGE_SIZE
+                else []
+            )
+        self._after = max(self._after, first_id(created_ms(last) - OVERLAP_MS))
+
+    async def _mentioned_users(self, row: Mention, user_ids: set[int]) -> Iterable[int]:
+        """Return the people with an address whom a mention concerns."""
+        if row.target_id in user_ids:
+            return (row.target_id,)
+        aggregate_id = await self._runtime.aggregate_id_of(row.channel_id)
+        if aggregate_id is None or (
+            row.target_id == aggregate_id and row.target_id != row.channel_id
+        ):
+            return ()  # A deleted channel, or @everyone, which would send an email to everybody.
+        snapshot = (await self._runtime.load_aggregate(aggregate_id)).snapshot
+        if snapshot is None:
+            return ()
+        member_ids = user_ids & snapshot.members.keys()
+        if row.target_id == row.channel_id:
+            return member_ids
+        return [
+            member_id
+            for member_id in member_ids
+            if row.target_id in snapshot.members[member_id].roles
+        ]
+
+    def _add(self, user_id: int, row: Mention) -> None:
+        if user_id == row.author_id:
+            return
+        missed = self.missed.get(user_id)
+        if missed is None:
+            next_check_ms = created_ms(row.message_id) + DIGEST_DELAY_MS
+            missed = self.missed[user_id] = MissedMessages({}, next_check_ms)
+        missed.messages[row.message_id] = row.channel_id
+        if len(missed.messages) > MAX_MISSED_MESSAGES:
+            del missed.messages[min(missed.messages)]
+
+    async def send_due(self) -> int:
+        """Send all emails that are due; return their number."""
+        now, sent = self._runtime.wall_ms(), 0
+        due = [user_id for user_id, missed in self.missed.items() if missed.next_check_ms <= now]
+        recipients = RecipientCache(self._runtime)
+        await recipients.load(due)
+        evaluator = NotificationEvaluator(self._runtime, recipients)
+        for user_id in due:
+            started_at = time.monotonic()
+            missed = self.missed[user_id]
+            try:
+                sent += await self._send(user_id, missed, recipients, evaluator)
+            except (ApiError, StorageFullError) as error:
+                logger.warning("%s, mail about missed messages not noted user=%d",
+                               failure_reason(error), user_id)  # fmt: skip
+            except Exception:
+                logger.exception("mail about missed messages failed user=%d", user_id)
+                missed.next_check_ms = now + RECHECK_DELAY_MS
+            if not missed.messages:
+                del self.missed[user_id]
+            await throttle_since(started_at)
+        return sent
+
+    async def _send(
+        self,
+        user_id: int,
+        missed: MissedMessages,
+        recipients: RecipientCache,
+        evaluator: NotificationEvaluator,
+    ) -> bool:
+        """Look at one person. Return whether an email was sent."""
+        runtime, preferences = self._runtime, recipients.get_settings(user_id).preferences
+        to = await confirmed_address(runtime, user_id)
+        last = self._last.get(user_id) or await runtime.metadata.get_last_digest(user_id)
+        if last is not None:
+            for message_id in [each for each in missed.messages if each <= last.message_id]:
+                del missed.messages[message_id]
+        account = await runtime.metadata.account(user_id)
+        locked = account is not None and account.disabled != ACTIVE
+        if to is None or locked or preferences.mail == "never" or runtime.email.mailer is None:
+            missed.messages.clear()
+        if to is None or runtime.email.mailer is None or not missed.messages:
+            return False
+        last_ms = 0 if last is None else last.sent_at_ms
+        content = await self._collect_content(user_id, missed, evaluator)
+        if content is None or not content.sections:
+            return False
+        times = [post.at_ms for post, _ in content.posts]
+        missed.next_check_ms = digest_due_ms(min(times), max(times), last_ms, preferences)
+        if missed.next_check_ms > runtime.wall_ms():
+            return False
+        origin = runtime.settings.origin
+        email = render_digest(
+            to,
+            content.sections,
+            recipients.get_translations(user_id),
+            server=runtime.email.name,
+            links={"origin": origin, "stop": unsubscribe_url(runtime, user_id)},
+            text=preferences.show_text and runtime.email.text_allowed,
+        )
+        newest_id = max(post.id for post, _ in content.posts)
+        result = await runtime.email.mailer.send(replace(email, id=f"digest {user_id} {newest_id}"))
+        if result.result == "later":
+            missed.next_check_ms = runtime.wall_ms() + max(int(result.wait_s * 1000), OVERLAP_MS)
+            return False
+        await self._record_sent(user_id, missed, content, result)
+        return result.result == "sent"
+
+    async def _record_sent(
+        self, user_id: int, missed: MissedMessages, content: DigestContent, result: DeliveryResult
+    ) -> None:
+        """Remember what an email told, so that no other email tells it again."""
+        now = self._runtime.wall_ms()
+        newest = max(missed.messages)
+        missed.messages.clear()
+        row = Digest(user_id=user_id, sent_at_ms=now, message_id=newest)
+        self._last[user_id] = row
+        await self._runtime.write([row])
+        rejected = result.result != "sent"
+        decisions = [
+            Decision(
+                message_id=post.id,
+                channel_id=post.channel_id,
+                guild_id=post.guild_id,
+                at_ms=now,
+                result="failed" if rejected else "sent",
+                rule=verdict.rule,
+                way="mail",
+                detail=DELIVERY_ERRORS["mail_refused"] if rejected else "",
+            )
+            for post, verdict in content.posts
+        ]
+        await self._runtime.metadata.add_decisions({user_id: decisions})
+
+    async def _collect_content(
+        self, user_id: int, missed: MissedMessages, evaluator: NotificationEvaluator
+    ) -> DigestContent | None:
+        """Return what a person has really missed. None means that now is not the moment."""
+        runtime = self._runtime
+        if runtime.read_states.has_unwritten(user_id):
+            await runtime.read_states.flush()
+        states = await runtime.metadata.read_states(user_id)
+        read = {state.channel_id: state.last_message_id for state in states}
+        channels: dict[int, list[int]] = {}
+        for message_id, channel_id in sorted(missed.messages.items()):
+            channels.setdefault(channel_id, []).append(message_id)
+        content = DigestContent([], [])
+        for channel_id, message_ids in channels.items():
+            summaries: list[MessageExcerpt] = []
+            for message_id in message_ids:
+                evaluated = await self._evaluate_message(
+                    user_id, channel_id, message_id, read, evaluator
+                )
+                if evaluated is None:
+                    del missed.messages[message_id]
+                    continue
+                post, verdict, summary = evaluated
+                if verdict.rule in ("active", "quiet_hours"):
+                    missed.next_check_ms = verdict.until_ms or runtime.wall_ms() + RECHECK_DELAY_MS
+                    return None
+                summaries.append(summary)
+                content.posts.append((post, verdict))
+            location = get_channel_location(
+                await runtime.load_aggregate(await runtime.aggregate_id_of(channel_id) or 0),
+                channel_id,
+            )
+            if summaries and location is not None:
+                content.sections.append(DigestSection(location=location, messages=summaries))
+        return content
+
+    async def _evaluate_message(
+        self,
+        user_id: int,
+        channel_id: int,
+        message_id: int,
+        read: dict[int, int],
+        evaluator: NotificationEvaluator,
+    ) -> tuple[NotifiablePost, NotificationVerdict, MessageExcerpt] | None:
+        """Return a message that a person has missed, or None if they need not know of it."""
+        runtime = self._runtime
+        message = try_decode_message(runtime.log.get(channel_id, message_id))
+        aggregate = await runtime.load_aggregate(await runtime.aggregate_id_of(channel_id) or 0)
+        await runtime.archived_threads.load(aggregate, channel_id)
+        snapshot = aggregate.snapshot
+        if message is None or snapshot is None or not _was_member(snapshot, user_id, message_id):
+            return None
+        channel = snapshot.channel(channel_id)
+        if channel is None or not can_read_history(snapshot, snapshot.members[user_id], channel):
+            return None
+        post = evaluator.build_post(snapshot, message)
+        if post is None:
+            return None
+        verdict = evaluator.evaluate(aggregate, user_id, post, read.get(channel_id, 0))
+        if verdict.when == "never" and verdict.rule != "active":
+            return None
+        await runtime.load_users([message.author_id])
+        can_see = partial(evaluator.can_read, aggregate, user_id)
+        zone = evaluator.recipients.get_settings(user_id).preferences.time_zone
+        return (
+            post,
+            verdict,
+            summarize_message(
+                aggregate, message, can_see, evaluator.recipients.get_translations(user_id), zone
+            ),
+        )
+
+
+def _was_member(snapshot: Snapshot, user_id: int, message_id: int) -> bool:
+    """Return whether a person was a member when a message was written."""
+    member = snapshot.members.get(user_id)
+    return member is not None and member.joined_at_ms <= created_ms(message_id)
+
+
+async def run_digests(runtime: Runtime) -> None:
+    """Send emails about missed messages until cancelled."""
+    digests = DigestSender(runtime)
+    while True:
+        await asyncio.sleep(POLL_INTERVAL_S)
+        try:
+            await digests.scan_mentions()
+            await digests.send_due()
+        except Exception:
+            logger.exception("missed messages not looked for")

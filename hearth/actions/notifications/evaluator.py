@@ -1,0 +1,153 @@
+"""Decides about one message and person as of now: access, settings, presence and read markers."""
+
+from collections.abc import Hashable, Iterable
+
+from hearth.actions.messages.render import try_decode_message
+from hearth.actions.notifications.recipients import RecipientCache
+from hearth.core.guilds.models import Snapshot
+from hearth.core.ids import created_ms
+from hearth.core.messages.models import Message, MessageFlag, MessageType
+from hearth.core.notifications.rules import (
+    NotifiablePost,
+    NotificationVerdict,
+    decide,
+    keyword_text,
+)
+from hearth.core.threads.access import can_read_channel
+from hearth.core.visibility import VisibilityIndex, cohort_key, message_access, visible_channels
+from hearth.runtime.aggregate import Aggregate
+from hearth.runtime.runtime import Runtime
+
+EXISTS_CACHE_TTL_S = 0.25
+"""Time for which the answer is kept whether a message exists."""
+
+
+def follows_thread(snapshot: Snapshot, user_id: int, post: NotifiablePost) -> bool:
+    """Return False for a thread that a person has not joined, and True for everything else."""
+    if post.channel_id in snapshot.channels or post.opens_thread:
+        return True
+    return snapshot.has_joined(user_id, post.channel_id)
+
+
+class NotificationEvaluator:
+    """Gives `core.notifying.decide` what it needs to know."""
+
+    def __init__(self, runtime: Runtime, recipients: RecipientCache) -> None:
+        self._runtime = runtime
+        self.recipients = recipients
+        self._views: VisibilityIndex | None = None
+        self._access: dict[Hashable, int] = {}
+        """Access to channels by cohort, for the guild with these views."""
+        self._exists: dict[int, bool] = {}
+        self._exists_at = 0.0
+
+    def readable_channels(self, aggregate: Aggregate, user_id: int) -> int:
+        """Return the channels of a guild whose messages a member has access to, as bits."""
+        snapshot, visibility = aggregate.snapshot, aggregate.visibility
+        if snapshot is None or snapshot.guild is None or visibility is None:
+            return 0
+        member = snapshot.members.get(user_id)
+        if member is None:
+            return 0
+        if self._views is not visibility:
+            self._views, self._access = visibility, {}
+        key = cohort_key(visibility, snapshot.guild, member)
+        access = self._access.get(key)
+        if access is None:
+            visible = visible_channels(visibility, member.roles, user_id)
+            access = message_access(visibility, member.roles, user_id, visible)
+            self._access[key] = access
+        return access
+
+    def can_read(self, aggregate: Aggregate, user_id: int, channel_id: int) -> bool:
+        """Return whether a person has access to the messages of a channel of this aggregate."""
+        if aggregate.snapshot is None or user_id not in aggregate.snapshot.members:
+            return False
+        if aggregate.snapshot.guild is None:
+            return channel_id in aggregate.snapshot.channels
+        if channel_id not in aggregate.snapshot.channels:
+            return can_read_channel(aggregate.snapshot, user_id, channel_id)
+        visibility = aggregate.visibility
+        return visibility is not None and bool(
+            self.readable_channels(aggregate, user_id) & visibility.bit(channel_id)
+        )
+
+    def build_post(self, snapshot: Snapshot, message: Message) -> NotifiablePost | None:
+        """Return a message as decisions need it, or None if its channel is gone."""
+        channel = snapshot.channel(message.channel_id)
+        if channel is None:
+            return None
+        channel_ids = [channel.id]
+        while channel is not None and channel.parent_id and len(channel_ids) < 3:
+            channel_ids.append(channel.parent_id)
+            channel = snapshot.channels.get(channel.parent_id)
+        guild = snapshot.guild
+        return NotifiablePost(
+            id=message.id,
+            channel_id=message.channel_id,
+            guild_id=0 if guild is None else guild.id,
+            author_id=message.author_id,
+            # IDs can be ahead of a clock that was set back.
+            at_ms=min(created_ms(message.id), self._runtime.wall_ms()),
+            channel_ancestry=tuple(channel_ids),
+            default_level=0 if guild is None else guild.default_message_notifications,
+            users=frozenset(message.mentions),
+            roles=frozenset(message.mention_roles),
+            everyone=message.mention_everyone,
+            replied_to=self._replied_to(message),
+            text=keyword_text(message),
+            silent=bool(message.flags & MessageFlag.SUPPRESS_NOTIFICATIONS),
+        )
+
+    def _replied_to(self, message: Message) -> int:
+        reference = message.reference
+        if message.type != MessageType.REPLY or reference is None or not message.mentions:
+            return 0
+        other = try_decode_message(
+            self._runtime.log.get(reference.channel_id, reference.message_id)
+        )
+        return 0 if other is None else other.author_id
+
+    def evaluate(
+        self, aggregate: Aggregate, user_id: int, post: NotifiablePost, read_id: int
+    ) -> NotificationVerdict:
+        """Decide about a message again. `read_id` is the last message that the person has read."""
+        snapshot = aggregate.snapshot
+        member = None if snapshot is None else snapshot.members.get(user_id)
+        has_access = self.can_read(aggregate, user_id, post.channel_id)
+        if has_access and not post.call and not self.message_exists(post):
+            return NotificationVerdict("never", "deleted")
+        recipient = self.recipients.get_recipient(
+            user_id,
+            post.guild_id,
+            () if member is None else member.roles,
+            may_read=has_access,
+            read_id=read_id,
+        )
+        recipient.follows = snapshot is None or follows_thread(snapshot, user_id, post)
+        return decide(post, recipient, self._runtime.wall_ms())
+
+    def message_exists(self, post: NotifiablePost) -> bool:
+        """Return whether a message still exists. The answer can be a quarter of a second old."""
+        now = self._runtime.clock.now()
+        if now - self._exists_at > EXISTS_CACHE_TTL_S:
+            self._exists, self._exists_at = {}, now
+        found = self._exists.get(post.id)
+        if found is None:
+            found = self._runtime.log.get(post.channel_id, post.id) is not None
+            self._exists[post.id] = found
+        return found
+
+    def mark_deleted(self, post: NotifiablePost) -> None:
+        """Note that a message was deleted."""
+        self._exists[post.id] = False
+
+    async def load_read_positions(
+        self, user_ids: Iterable[int], channel_id: int, message_id: int
+    ) -> dict[int, int]:
+        """Return who of these has read a channel up to a message or further, and how far."""
+        unsaved = self._runtime.read_states.unwritten(channel_id)
+        read = await self._runtime.metadata.get_read_positions(user_ids, channel_id, message_id)
+        for user_id, last in unsaved.items():
+            read[user_id] = max(last, read.get(user_id, 0))
+        return read

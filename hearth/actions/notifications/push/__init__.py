@@ -1,0 +1,1 @@
+"""Push delivery: devices, grouping, retries and VAPID keys."""

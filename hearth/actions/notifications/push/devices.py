@@ -1,0 +1,289 @@
+"""Devices that get notifications while no client is open. A device belongs to its login."""
+
+import asyncio
+import base64
+import binascii
+import logging
+import secrets
+from urllib.parse import urlsplit
+
+from msgspec import Struct
+from msgspec.structs import replace
+
+from hearth.actions.notifications.push.vapid import is_p256_point, vapid_public_key
+from hearth.actions.users.settings import adopt_client_locale
+from hearth.core.encryption import NONCE_BYTES, keyed_hash, seal, unseal
+from hearth.core.errors import UNAUTHORIZED, ApiError, invalid_form
+from hearth.core.notifications.push.errors import DELIVERY_ERRORS, delivery_error_name
+from hearth.core.notifications.push.models import (
+    MAX_DEVICES,
+    DeviceDelete,
+    DeviceKeys,
+    DevicePost,
+    DevicesObject,
+    DeviceTestObject,
+    DeviceUse,
+    StoredDevice,
+    device_object,
+)
+from hearth.core.notifications.push.ports import DeliveryResult, Device, Notification, PushTransport
+from hearth.core.operations import operation
+from hearth.core.ports.errors import ConflictError, failure_reason
+from hearth.core.rate_limits import Rate
+from hearth.runtime.languages import accept_language, texts_for
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import HumanScope
+
+logger = logging.getLogger(__name__)
+
+AUTH_BYTES = 16
+"""Length of the secret in a browser's subscription (RFC 8291)."""
+
+RESULT_FLUSH_DELAY_S = 2.0
+"""Delay before results are stored, so that many are written at once."""
+
+
+async def load_devices(runtime: Runtime, user_id: int) -> list[Device]:
+    """Return the devices of a person that this server has a way to."""
+    found = [
+        _decrypt_device(runtime, each) for each in await runtime.metadata.list_devices(user_id)
+    ]
+    return [
+        each
+        for each in found
+        if each is not None and each.way in runtime.notifications.push_transports
+    ]
+
+
+async def delete_device(runtime: Runtime, device: Device) -> None:
+    """Delete a device whose push service says that it is gone."""
+    for each in await runtime.metadata.list_devices(device.user_id):
+        if each.id == device.id:
+            await runtime.write([], [each])
+
+
+class DeliveryRecorder:
+    """Stores the last result of sending to each device, a few seconds later."""
+
+    def __init__(self, runtime: Runtime) -> None:
+        self._runtime = runtime
+        self._pending: dict[int, tuple[Device, DeliveryResult, int]] = {}
+
+    def wrap(self, transport: PushTransport) -> PushTransport:
+        """Return a way whose results are stored."""
+        return _RecordingTransport(self, transport)
+
+    def add(self, device: Device, delivery: DeliveryResult) -> None:
+        """Store a result soon."""
+        if delivery.result == "gone":
+            return
+        if not self._pending:
+            self._runtime.tasks.start(self._flush(), name="device-uses")
+        self._pending[device.id] = device, delivery, self._runtime.wall_ms()
+
+    async def _flush(self) -> None:
+        await asyncio.sleep(RESULT_FLUSH_DELAY_S)
+        new, self._pending = self._pending, {}
+        uses: list[DeviceUse] = []
+        for device, delivery, at_ms in new.values():
+            if delivery.result == "sent":
+                uses.append(DeviceUse(device_id=device.id, sent_at_ms=at_ms))
+            else:
+                before = await self._runtime.metadata.get_device_uses(device.user_id)
+                existing = before.get(device.id) or DeviceUse(device_id=device.id)
+                uses.append(replace(existing, fault=delivery.reason))
+        try:
+            await self._runtime.write(uses)
+        except ApiError as error:
+            logger.warning("%s, results of notifications lost=%d", failure_reason(error), len(uses))
+
+
+class _RecordingTransport(Struct):
+    """A way whose results are stored."""
+
+    recorder: DeliveryRecorder
+    transport: PushTransport
+
+    async def send(self, device: Device, notification: Notification) -> DeliveryResult:
+        """Send a notification to one device."""
+        delivery = await self.transport.send(device, notification)
+        self.recorder.add(device, delivery)
+        return delivery
+
+
+@operation("GET", "/users/@me/devices")
+async def list_devices(scope: HumanScope) -> DevicesObject:
+    """Return the caller's devices, and the key with which browsers subscribe."""
+    runtime, me = scope.runtime, scope.caller.user_id
+    uses = await runtime.metadata.get_device_uses(me)
+    devices = await runtime.metadata.list_devices(me)
+    return DevicesObject(
+        vapid_key=vapid_public_key(runtime.settings.key),
+        devices=[device_object(device, uses.get(device.id)) for device in devices],
+    )
+
+
+@operation("POST", "/users/@me/devices", rate=Rate(30, per=60), status=204, commits=True)
+async def register_device(scope: HumanScope, body: DevicePost) -> None:
+    """Send notifications to a device as long as the caller's login lasts.
+
+    Clients register again at each start. The same address then stays one device.
+    """
+    runtime, me = scope.runtime, scope.caller.user_id
+    _validate_device(body)
+    await adopt_client_locale(scope, me, accept_language(scope))
+    key, address_hash = runtime.settings.key, _hash_address(runtime, body.provider, body.token)
+    devices = await runtime.metadata.list_devices(me)
+    existing = next((device for device in devices if device.mark == address_hash), None)
+    id = runtime.make_id() if existing is None else existing.id
+    keys = body.keys or DeviceKeys(p256dh="", auth="")
+    device = StoredDevice(
+        id=id,
+        user_id=me,
+        login=scope.caller.token,
+        provider=body.provider,
+        mark=address_hash,
+        address=seal(key, f"device {id}", body.token.encode(), secrets.token_bytes(NONCE_BYTES)),
+        key=keys.p256dh,
+        auth=seal(key, f"auth {id}", keys.auth.encode(), secrets.token_bytes(NONCE_BYTES)),
+        name=body.name or "",
+        created_at_ms=runtime.wall_ms() if existing is None else existing.created_at_ms,
+    )
+    evicted: list[StoredDevice] = []
+    if body.provider == "web_push":
+        # A browser has one address for all who use it. It belongs to the last one who logged in.
+        evicted = [
+            each
+            for each in await runtime.metadata.list_devices_by_address(address_hash)
+            if each.user_id != me
+        ]
+    if existing is not None and not evicted:
+        # Sealing gives other bytes each time. Write only if something else has changed.
+        same_auth = unseal(key, f"auth {id}", existing.auth) == keys.auth.encode()
+        if same_auth and existing == replace(device, address=existing.address, auth=existing.auth):
+            return
+    if existing is None and len(devices) >= MAX_DEVICES:
+        uses = await runtime.metadata.token_uses(me)
+        devices.sort(key=lambda each: (uses.get(each.login, each.created_at_ms), each.id))
+        evicted += devices[: len(devices) - MAX_DEVICES + 1]
+    try:
+        await runtime.write([device], evicted)
+    except ConflictError as error:
+        raise ApiError(UNAUTHORIZED) from error  # The login has just ended.
+
+
+@operation("DELETE", "/users/@me/devices", rate=Rate(30, per=60), status=204, commits=True)
+async def unregister_device(scope: HumanScope, body: DeviceDelete) -> None:
+    """Stop notifications to a device. Nothing happens if the device is unknown."""
+    runtime = scope.runtime
+    address_hash = _hash_address(runtime, body.provider, body.token)
+    existing = await runtime.metadata.list_devices(scope.caller.user_id)
+    matches = [each for each in existing if each.mark == address_hash]
+    if matches:
+        await runtime.write([], matches)
+
+
+@operation("POST", "/users/@me/devices/test", rate=Rate(5, per=60))
+async def notify_my_devices(scope: HumanScope) -> list[DeviceTestObject]:
+    """Send a test notification to each of the caller's devices, and return the results."""
+    return await send_test_notification(scope.runtime, scope.caller.user_id)
+
+
+async def send_test_notification(runtime: Runtime, user_id: int) -> list[DeviceTestObject]:
+    """Send a test notification to each device of a person, and return the results."""
+    texts = await texts_for(runtime, user_id)
+    notification = Notification(
+        tag="test",
+        title=texts.notifications.test,
+        body=texts.notifications.test_text,
+        path="/",
+        kind="test",
+        at_ms=runtime.wall_ms(),
+        language=texts.language,
+    )
+    devices = await runtime.metadata.list_devices(user_id)
+    return await asyncio.gather(
+        *(_test_device(runtime, device, notification) for device in devices)
+    )
+
+
+async def _test_device(
+    runtime: Runtime, stored: StoredDevice, notification: Notification
+) -> DeviceTestObject:
+    """Send a notification to one device, and return the result."""
+    device = _decrypt_device(runtime, stored)
+    if device is None or device.way not in runtime.notifications.push_transports:
+        delivery = DeliveryResult(result="refused", reason=DELIVERY_ERRORS["no_way"])
+    else:
+        delivery = await runtime.notifications.push_transports[device.way].send(
+            device, notification
+        )
+        if delivery.result == "gone":
+            await delete_device(runtime, device)
+    return DeviceTestObject(
+        id=str(stored.id),
+        result=delivery.result,
+        reason=delivery.reason,
+        reason_name=delivery_error_name(delivery.reason),
+    )
+
+
+def _decrypt_device(runtime: Runtime, stored: StoredDevice) -> Device | None:
+    """Return a device with its secrets, or None if they were sealed with another key."""
+    key = runtime.settings.key
+    address = unseal(key, f"device {stored.id}", stored.address)
+    auth = unseal(key, f"auth {stored.id}", stored.auth)
+    if address is None or auth is None:
+        return None
+    return Device(
+        id=stored.id,
+        user_id=stored.user_id,
+        way=stored.provider,
+        address=address.decode(),
+        key=stored.key,
+        auth=auth.decode(),
+        name=stored.name,
+    )
+
+
+def _hash_address(runtime: Runtime, provider: str, address: str) -> bytes:
+    return keyed_hash(runtime.settings.key, "device address", f"{provider} {address}".encode())
+
+
+def _validate_device(body: DevicePost) -> None:
+    """Refuse addresses and keys that no push service gives out."""
+    if body.provider != "gcm" and not _is_url(body.token):
+        raise invalid_form((("token",), "URL_TYPE_INVALID_URL", "Not a well formed URL."))
+    if body.keys:
+        if not is_p256_point(_decode_base64url(body.keys.p256dh)):
+            message = "Must be a point of the curve P-256 in base64url."
+            raise invalid_form((("keys", "p256dh"), "KEY_INVALID", message))
+        if len(_decode_base64url(body.keys.auth)) != AUTH_BYTES:
+            message = f"Must be {AUTH_BYTES} bytes in base64url."
+            raise invalid_form((("keys", "auth"), "BASE_TYPE_BAD_LENGTH", message))
+
+
+def _is_url(text: str) -> bool:
+    try:
+        parts = urlsplit(text)
+        port = parts.port
+    except ValueError:
+        return False
+    plain = text.isascii() and text.isprintable() and " " not in text
+    return (
+        plain
+        and parts.scheme in ("https", "http")
+        and bool(parts.hostname)
+        and port != 0
+        and parts.username is None
+        and not parts.fragment
+    )
+
+
+def _decode_base64url(text: str) -> bytes:
+    """Return the content of base64url text; nothing for other text."""
+    try:
+        padded = text.rstrip("=") + "=" * (-len(text.rstrip("=")) % 4)
+        return base64.b64decode(padded, altchars=b"-_", validate=True)
+    except (binascii.Error, ValueError):
+        return b""

@@ -1,0 +1,131 @@
+"""People as decisions about notifications need them: settings from SQL, and presence."""
+
+from collections.abc import Iterable
+
+from hearth.core.i18n.negotiation import get_translations
+from hearth.core.i18n.texts import Translations
+from hearth.core.notifications.events import NotificationPreferencesUpdate
+from hearth.core.notifications.models import RecipientSettings
+from hearth.core.notifications.rules import ACTIVE_WINDOW_MS, NotificationRecipient
+from hearth.core.users.events import (
+    RelationshipAdd,
+    RelationshipRemove,
+    RelationshipUpdate,
+    UserGuildSettingsUpdate,
+    UserSettingsUpdate,
+)
+from hearth.runtime.runtime import Runtime
+
+DEFAULT_SETTINGS = RecipientSettings()
+"""The wishes of all people who have changed nothing. Shared, to save memory and time."""
+
+BATCH_SIZE = 1000
+"""People whose wishes are read in one transaction."""
+
+INVALIDATING_EVENTS = frozenset(
+    {
+        NotificationPreferencesUpdate,
+        RelationshipAdd,
+        RelationshipRemove,
+        RelationshipUpdate,
+        UserGuildSettingsUpdate,
+        UserSettingsUpdate,
+    }
+)
+"""Events after which a person's wishes must be read again."""
+
+
+class RecipientCache:
+    """The wishes of people who can be reached, by user ID. Commits keep them up to date."""
+
+    def __init__(self, runtime: Runtime) -> None:
+        self._runtime = runtime
+        self._settings: dict[int, RecipientSettings] = {}
+        self.keyword_users: set[int] = set()
+        """People with keywords, for whom each message counts."""
+        self._changed: set[int] = set()
+        """People whose wishes changed while some were read."""
+        self._loading = 0
+
+    def invalidate(self, user_id: int) -> None:
+        """Read a person's wishes again when they are needed next."""
+        self._settings.pop(user_id, None)
+        if self._loading:
+            self._changed.add(user_id)
+
+    async def load(self, user_ids: Iterable[int]) -> None:
+        """Read the wishes of these people, unless they are known."""
+        missing = [user_id for user_id in user_ids if user_id not in self._settings]
+        while missing:
+            batch, missing = missing[:BATCH_SIZE], missing[BATCH_SIZE:]
+            self._loading += 1
+            try:
+                found = await self._runtime.metadata.get_recipient_settings(batch)
+            finally:
+                self._loading -= 1
+            self._settings.update(
+                (user_id, found.get(user_id, DEFAULT_SETTINGS)) for user_id in batch
+            )
+            self.keyword_users.difference_update(batch)
+            self.keyword_users.update(i for i, each in found.items() if each.preferences.keywords)
+            stale = self._changed.intersection(batch)
+            for user_id in stale:
+                del self._settings[user_id]
+            if not self._loading:
+                self._changed.clear()
+            missing += stale
+
+    def retain(self, user_ids: set[int]) -> None:
+        """Forget everybody else."""
+        for user_id in self._settings.keys() - user_ids:
+            del self._settings[user_id]
+
+    def get_settings(self, user_id: int) -> RecipientSettings:
+        """Return the wishes of a person, who must be loaded."""
+        return self._settings.get(user_id, DEFAULT_SETTINGS)
+
+    def get_translations(self, user_id: int) -> Translations:
+        """Return the texts in the language of a person, who must be loaded."""
+        return get_translations(self.get_settings(user_id).locale)
+
+    def is_offline(self, user_id: int) -> bool:
+        """Return whether a person has no client open. Costs little."""
+        aggregate = self._runtime.aggregates.get(user_id)
+        return aggregate is None or not aggregate.presences
+
+    def is_active(self, user_id: int) -> bool:
+        """Return whether a person is using a client."""
+        active_ms = self.get_recipient(user_id, 0, may_read=True).active_ms
+        return bool(active_ms) and self._runtime.wall_ms() - active_ms < ACTIVE_WINDOW_MS
+
+    def get_recipient(
+        self,
+        user_id: int,
+        guild_id: int,
+        roles: tuple[int, ...] = (),
+        *,
+        may_read: bool,
+        read_id: int = 0,
+    ) -> NotificationRecipient:
+        """Return a loaded person as of now, in a guild or in a private channel."""
+        runtime, settings = self._runtime, self.get_settings(user_id)
+        aggregate = runtime.aggregates.get(user_id)
+        presences = () if aggregate is None else aggregate.presences
+        active_ms, do_not_disturb = 0, settings.do_not_disturb
+        if presences:
+            do_not_disturb = any(presence.put.status == "dnd" for presence in presences)
+            last = runtime.activity.active_at.get(user_id)
+            idle = all(presence.put.afk or presence.put.status == "idle" for presence in presences)
+            if last is not None and not idle and user_id not in runtime.activity.disconnected_at:
+                active_ms = runtime.wall_ms() - int((runtime.clock.now() - last) * 1000)
+        return NotificationRecipient(
+            user_id=user_id,
+            roles=roles,
+            settings=settings.settings.get(guild_id),
+            preferences=settings.preferences,
+            blocked=settings.blocked,
+            may_read=may_read,
+            do_not_disturb=do_not_disturb,
+            active_ms=active_ms,
+            read_id=read_id,
+        )

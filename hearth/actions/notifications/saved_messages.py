@@ -1,0 +1,293 @@
+"""Messages that people saved for later, and reminders for them (discord-userdoccers, "Messages").
+
+The server stores IDs only. Each time, it reads the message again and checks the access again.
+"""
+
+import asyncio
+import logging
+
+from msgspec import UNSET, Struct
+from msgspec.structs import replace
+
+from hearth.actions.messages.render import get_messages, render_messages
+from hearth.actions.notifications.preferences import load_preferences
+from hearth.actions.notifications.summaries import summarize_message
+from hearth.core.errors import UNKNOWN_MESSAGE, ApiError, invalid_form
+from hearth.core.i18n.texts import Translations
+from hearth.core.messages.saved.events import (
+    MessageReminderDue,
+    SavedMessageCreate,
+    SavedMessageDelete,
+)
+from hearth.core.messages.saved.models import (
+    MAX_SAVED_MESSAGES,
+    MAX_SUMMARY_LENGTH,
+    SavedMessage,
+    SavedMessageObject,
+    SavedMessageSummary,
+    SavePut,
+    saved_message_object,
+)
+from hearth.core.notifications.push.ports import Notification
+from hearth.core.operations import OPERATIONS, SYSTEM, Principal, operation
+from hearth.core.permissions import P
+from hearth.core.rate_limits import Rate
+from hearth.core.serialization import encode
+from hearth.core.text.unicode import truncate
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.languages import texts_for
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import HumanScope, MessageScope, SystemUserScope
+
+logger = logging.getLogger(__name__)
+
+POLL_INTERVAL_S = 5.0
+"""Seconds between two searches for due reminders."""
+
+BATCH_SIZE = 100
+"""Maximum due reminders that one search finds."""
+
+
+class DeliveredReminders(Struct):
+    """Saved messages whose reminders have reached the devices."""
+
+    message_ids: list[int]
+
+
+class SavedMessageIds(Struct):
+    """Saved messages of one channel."""
+
+    message_ids: list[int]
+
+
+@operation("GET", "/users/@me/saved-messages", rate=Rate(10, per=10))
+async def list_saved_messages(scope: HumanScope) -> list[SavedMessageObject]:
+    """Return the caller's saved messages, the last saved first."""
+    saved = await scope.runtime.metadata.saved_messages(scope.caller.user_id)
+    return await _serialize_saved(scope.runtime, scope.caller, saved)
+
+
+@operation(
+    "PUT",
+    "/users/@me/saved-messages/{channel_id}/{message_id}",
+    rate=Rate(30, per=10),
+    commits=True,
+)
+async def save_message(
+    scope: HumanScope, channel_id: int, message_id: int, body: SavePut
+) -> SavedMessageObject:
+    """Save a message for later, or set or remove the reminder of a saved message."""
+    runtime, me = scope.runtime, scope.caller.user_id
+    before = {each.message_id: each for each in await runtime.metadata.saved_messages(me)}
+    old = before.get(message_id)
+    if old is None and len(before) >= MAX_SAVED_MESSAGES:
+        message = f"Must be {MAX_SAVED_MESSAGES} or fewer saved messages."
+        raise invalid_form((("message_id",), "BASE_TYPE_MAX_LENGTH", message))
+    saved = old or SavedMessage(
+        user_id=me, message_id=message_id, channel_id=channel_id, saved_at_ms=runtime.wall_ms()
+    )
+    if body.due_at is not UNSET:
+        saved = replace(saved, due_at_ms=body.due_at_ms, told=False, pushed=True)
+    # This call refuses channels that the caller cannot read.
+    found = await _load_summaries(runtime, scope.caller, channel_id, [message_id])
+    if not found:
+        raise ApiError(UNKNOWN_MESSAGE)
+    result = saved_message_object(saved, await runtime.aggregate_id_of(channel_id) or 0, found[0])
+    await runtime.commit(scope.aggregate, [], [], [SavedMessageCreate(me, encode(result))], [saved])
+    return result
+
+
+@operation(
+    "DELETE",
+    "/users/@me/saved-messages/{channel_id}/{message_id}",
+    rate=Rate(30, per=10),
+    commits=True,
+)
+async def delete_saved_message(scope: HumanScope, channel_id: int, message_id: int) -> None:
+    """Remove a saved message and its reminder."""
+    me = scope.caller.user_id
+    for each in await scope.runtime.metadata.saved_messages(me):
+        if each.message_id == message_id and each.channel_id == channel_id:
+            events = [SavedMessageDelete(me, channel_id, message_id)]
+            await scope.runtime.commit(scope.aggregate, [], [each], events)
+            return
+    raise ApiError(UNKNOWN_MESSAGE)
+
+
+@operation(name="show_saved", needs=P.READ_MESSAGE_HISTORY, rate=Rate(400, per=10))
+async def summarize_saved_messages(
+    scope: MessageScope, body: SavedMessageIds
+) -> list[SavedMessageSummary]:
+    """Return those of the caller's saved messages that still exist."""
+    found = get_messages(scope, body.message_ids)
+    result = await render_messages(scope, found, cold=True)
+    texts = await texts_for(scope.runtime, scope.caller.user_id)
+    settings = (await scope.runtime.metadata.get_recipient_settings([scope.caller.user_id])).get(
+        scope.caller.user_id
+    )
+    zone = settings.preferences.time_zone if settings else "UTC"
+    summaries = [
+        summarize_message(scope.aggregate, each, lambda id: _can_see(scope, id), texts, zone)
+        for each in found
+    ]
+    channel = scope.channel.name or ""
+    return [
+        SavedMessageSummary(
+            each.message_id, message, each.author, channel, truncate(each.text, MAX_SUMMARY_LENGTH)
+        )
+        for each, message in zip(summaries, result, strict=True)
+    ]
+
+
+def _can_see(scope: MessageScope, channel_id: int) -> bool:
+    channel = scope.snapshot.channel(channel_id)
+    return channel is not None and scope.has_message_access(channel)
+
+
+async def _load_summaries(
+    runtime: Runtime, caller: Principal, channel_id: int, message_ids: list[int]
+) -> list[SavedMessageSummary]:
+    params = {"channel_id": channel_id}
+    return (
+        await dispatch(
+            runtime, OPERATIONS["show_saved"], caller, params, SavedMessageIds(message_ids)
+        )
+    ).value
+
+
+async def _serialize_saved(
+    runtime: Runtime, caller: Principal, saved: list[SavedMessage]
+) -> list[SavedMessageObject]:
+    """Return saved messages in JSON. Messages that the person cannot read have no text."""
+    wanted: dict[int, list[int]] = {}
+    for each in saved:
+        wanted.setdefault(each.channel_id, []).append(each.message_id)
+    found: dict[int, SavedMessageSummary] = {}
+    aggregates: dict[int, int] = {}
+    for channel_id, message_ids in wanted.items():
+        aggregates[channel_id] = await runtime.aggregate_id_of(channel_id) or 0
+        try:
+            summaries = await _load_summaries(runtime, caller, channel_id, message_ids)
+        except ApiError as exc:
+            if exc.error.status == 429:
+                raise
+            continue  # The channel is gone, or the person cannot read it any more.
+        found |= {summary.id: summary for summary in summaries}
+    return [
+        saved_message_object(each, aggregates[each.channel_id], found.get(each.message_id))
+        for each in saved
+    ]
+
+
+# Reminders
+
+
+async def run_reminders(runtime: Runtime) -> None:
+    """Tell people about due reminders until cancelled, also those of the time before the start."""
+    has_more, checked = False, False
+    while True:
+        # The first pause lets clients return after a restart.
+        if not has_more:
+            await asyncio.sleep(POLL_INTERVAL_S)
+        try:
+            if not checked:
+                await requeue_lost_reminders(runtime)
+                checked = True
+            has_more = await send_due_reminders(runtime)
+        except ApiError as exc:  # The disk is full.
+            logger.warning("reminders wait reason=%s", exc.error.text)
+            has_more = False
+        except Exception:
+            logger.exception("reminders wait")
+            has_more = False
+
+
+async def requeue_lost_reminders(runtime: Runtime) -> None:
+    """Make reminders due again whose notifications a crash has lost. Call this after a start."""
+    for user_id in await runtime.metadata.unpushed_reminders():
+        await dispatch(runtime, OPERATIONS["repeat_reminders"], SYSTEM, {"user_id": user_id})
+
+
+async def send_due_reminders(runtime: Runtime) -> bool:
+    """Tell people about the reminders that are due; return whether there may be more."""
+    due = await runtime.metadata.due_reminders(runtime.wall_ms(), BATCH_SIZE)
+    failed = False
+    for user_id in dict.fromkeys(each.user_id for each in due):
+        try:
+            await dispatch(runtime, OPERATIONS["tell_reminders"], SYSTEM, {"user_id": user_id})
+        except ApiError:
+            raise
+        except Exception:
+            # The reminders of other people do not wait for it.
+            logger.exception("reminders failed user=%d", user_id)
+            failed = True
+    return len(due) == BATCH_SIZE and not failed
+
+
+@operation(name="tell_reminders", commits=True)
+async def publish_reminders(scope: SystemUserScope) -> None:
+    """Tell a person's clients and devices about their due reminders."""
+    runtime, user_id = scope.runtime, int(scope.params["user_id"])
+    now = runtime.wall_ms()
+    due = [
+        each
+        for each in await runtime.metadata.saved_messages(user_id)
+        if not each.told and each.due_at_ms is not None and each.due_at_ms <= now
+    ]
+    result = await _serialize_saved(runtime, Principal(kind="user", user_id=user_id), due)
+    text = (await load_preferences(runtime, user_id)).show_text
+    texts = await texts_for(runtime, user_id)
+    has_device = bool(runtime.notifications.push_transports) and bool(
+        await runtime.metadata.list_devices(user_id)
+    )
+    updated = [replace(each, told=True, pushed=not has_device) for each in due]
+    # The notifier follows the commits, and gives the notices to the person's devices.
+    events = [
+        MessageReminderDue(user_id, encode(each), _build_notification(each, now, texts, text))
+        for each in result
+    ]
+    await runtime.commit(scope.aggregate, [], [], events, updated)
+
+
+@operation(name="settle_reminders", commits=True)
+async def mark_reminders_delivered(scope: SystemUserScope, body: DeliveredReminders) -> None:
+    """Note that reminders have reached a person's devices, or that none needs them."""
+    wanted = {*body.message_ids}
+    saved = await scope.runtime.metadata.saved_messages(int(scope.params["user_id"]))
+    done = [replace(each, pushed=True) for each in saved if each.message_id in wanted]
+    await scope.runtime.write([each for each in done if each.told])
+
+
+@operation(name="repeat_reminders", commits=True)
+async def requeue_reminders(scope: SystemUserScope) -> None:
+    """Make a person's reminders due again that have not reached the devices."""
+    saved = await scope.runtime.metadata.saved_messages(int(scope.params["user_id"]))
+    lost = [replace(each, told=False, pushed=True) for each in saved if not each.pushed]
+    await scope.runtime.write(lost)
+
+
+def _build_notification(
+    saved: SavedMessageObject, wall_ms: int, texts: Translations, text: bool
+) -> Notification:
+    """Return the notification of a reminder; without `text`, it names nobody."""
+    data, strings = saved.save_data, texts.notifications
+    title, body = strings.hidden["reminder"], ""
+    if saved.message is None:
+        body = strings.reminder_lost
+    elif text:
+        title, body = strings.reminder.format(name=data.author_summary), data.message_summary
+    base_path = f"/channels/{data.guild_id or '@me'}"
+    return Notification(
+        tag=f"reminder{data.message_id}",
+        title=title,
+        body=body,
+        path=base_path
+        if saved.message is None
+        else f"{base_path}/{data.channel_id}/{data.message_id}",
+        kind="reminder",
+        at_ms=wall_ms,
+        guild_id=int(data.guild_id or 0),
+        channel_id=int(data.channel_id),
+        message_id=int(data.message_id),
+        language=texts.language,
+    )

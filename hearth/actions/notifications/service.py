@@ -1,0 +1,114 @@
+"""Runs notifications beside the chat: follows the journal, waits for moments, saves decisions."""
+
+import asyncio
+import logging
+from collections.abc import Awaitable, Callable
+
+from hearth.actions.notifications.notifier import Notifier
+from hearth.core.ports.errors import StorageFullError
+from hearth.runtime.runtime import Runtime
+
+logger = logging.getLogger(__name__)
+
+BATCH_DELAY_S, IDLE_BATCH_DELAY_S = 0.05, 1.0
+"""Pause before new messages are looked at, so that those of a busy moment are taken together.
+
+It is longer as long as nobody can be notified.
+"""
+
+SAVE_DELAY_S, LARGE_SAVE_DELAY_S = 0.5, 10.0
+"""Time after which sent notifications are saved: those of a few people, and of a large group.
+
+A crash before that repeats them.
+"""
+
+FULL_SAVE_INTERVAL_S = 30.0
+"""Time after which all decisions are saved. After a crash, they are made again."""
+
+MAX_EAGER_SAVE_USERS = 200
+"""Up to this many people, all decisions are saved at once."""
+
+LARGE_SAVE_THRESHOLD = 20
+"""Sent notifications that wait to be saved, above which they belong to a large group."""
+
+RETRY_DELAY_S = 2.0
+
+
+async def run(runtime: Runtime) -> None:
+    """Notify people until cancelled."""
+    notifier = Notifier(runtime)
+    new_messages, due = asyncio.Event(), asyncio.Event()
+    runtime.after_batch_hooks.append(new_messages.set)
+    notifier.delay_queue.on_change = due.set
+    await notifier.recover()
+    new_messages.set()
+
+    async def follow_journal() -> None:
+        new_messages.clear()
+        # In a busy chat there is always one more row. It waits for the pause, with the next ones.
+        while await notifier.process_journal() and notifier.fanout.is_behind:
+            pass
+        await new_messages.wait()
+        await asyncio.sleep(BATCH_DELAY_S if notifier.fanout.has_recipients else IDLE_BATCH_DELAY_S)
+
+    async def send() -> None:
+        due.clear()
+        await notifier.send_due()
+        next_ms = notifier.delay_queue.next_due_ms
+        wait_s = None if next_ms is None else max(next_ms - runtime.wall_ms(), 0) / 1000
+        try:
+            async with asyncio.timeout(wait_s):
+                await due.wait()
+        except TimeoutError:
+            pass
+
+    async def send_large_batches() -> None:
+        await notifier.has_large_batches.wait()
+        await notifier.send_large_batches()
+
+    async def save() -> None:
+        nonlocal full_save_at
+        decision_log = notifier.decision_log
+        await asyncio.sleep(SAVE_DELAY_S)
+        if decision_log.urgent_count > LARGE_SAVE_THRESHOLD or notifier.has_large_batches.is_set():
+            await asyncio.sleep(LARGE_SAVE_DELAY_S - SAVE_DELAY_S)
+        now = runtime.clock.now()
+        all_users = now - full_save_at >= FULL_SAVE_INTERVAL_S
+        if all_users:
+            full_save_at = now
+            notifier.prune()
+        if all_users or decision_log.urgent_count:
+            await notifier.save(all_users=all_users or len(decision_log) <= MAX_EAGER_SAVE_USERS)
+
+    full_save_at = runtime.clock.now()
+    try:
+        await asyncio.gather(
+            _run_forever(follow_journal),
+            _run_forever(send),
+            _run_forever(send_large_batches),
+            _run_forever(save),
+        )
+    finally:
+        await _shut_down(notifier)
+
+
+async def _run_forever(work: Callable[[], Awaitable[None]]) -> None:
+    """Do the work again and again. Log its errors."""
+    while True:
+        try:
+            await work()
+        except StorageFullError as error:
+            logger.warning("%s, notifications wait", error.reason)
+        except Exception:
+            logger.exception("notifications failed")
+        else:
+            continue
+        await asyncio.sleep(RETRY_DELAY_S)
+
+
+async def _shut_down(notifier: Notifier) -> None:
+    await notifier.outbox.close()
+    try:
+        await notifier.save()
+    except StorageFullError as error:
+        logger.warning("%s, decisions about notifications lost", error.reason)

@@ -1,0 +1,74 @@
+"""Finds the names that notifications show: of people, channels and communities."""
+
+from collections.abc import Callable
+from datetime import UTC
+
+from hearth.core.i18n.texts import Translations
+from hearth.core.ids import created_ms
+from hearth.core.messages.models import Message, display_author
+from hearth.core.notifications.formatting import (
+    ChannelLocation,
+    MessageExcerpt,
+    notification_icon,
+    render_plain_text,
+)
+from hearth.core.notifications.models import find_time_zone
+from hearth.runtime.aggregate import Aggregate
+
+
+def get_channel_location(aggregate: Aggregate, channel_id: int) -> ChannelLocation | None:
+    """Return where a channel is, or None if it is gone."""
+    snapshot = aggregate.snapshot
+    channel = None if snapshot is None else snapshot.channel(channel_id)
+    if snapshot is None or channel is None:
+        return None
+    guild = snapshot.guild
+    if guild is not None:
+        return ChannelLocation(
+            guild_id=guild.id, channel_id=channel_id, guild=guild.name, channel=channel.name or ""
+        )
+    name = channel.name or ""
+    if not name and len(snapshot.recipients) > 2:
+        name = ", ".join(
+            get_display_name(aggregate, user_id) for user_id in sorted(snapshot.recipients)
+        )
+    return ChannelLocation(guild_id=0, channel_id=channel_id, channel=name)
+
+
+def get_display_name(aggregate: Aggregate, user_id: int) -> str:
+    """Return the name that a person has in this place."""
+    snapshot = aggregate.snapshot
+    member = None if snapshot is None else snapshot.members.get(user_id)
+    user = aggregate.user(user_id)
+    return (member and member.nick) or user.global_name or user.imported_name or user.username
+
+
+def summarize_message(
+    aggregate: Aggregate,
+    message: Message,
+    can_see: Callable[[int], bool],
+    texts: Translations,
+    time_zone: str = "UTC",
+) -> MessageExcerpt:
+    """Return a message as notifications show it. Its author must be loaded.
+
+    Channels that it names stay unknown unless the reader `can_see` them.
+    """
+    snapshot, strings = aggregate.snapshot, texts.notifications
+
+    def name(kind: str, id: int) -> str:
+        if kind == "user":
+            return get_display_name(aggregate, id)
+        if snapshot is None or (kind == "channel" and not can_see(id)):
+            return strings.unknown
+        found = snapshot.roles.get(id) if kind == "role" else snapshot.channel(id)
+        return (found and found.name) or strings.unknown
+
+    author = display_author(message, aggregate.user(message.author_id))
+    return MessageExcerpt(
+        message_id=message.id,
+        at_ms=created_ms(message.id),
+        author=author.username if message.by_webhook else get_display_name(aggregate, author.id),
+        text=render_plain_text(message, name, strings, find_time_zone(time_zone) or UTC),
+        icon=notification_icon(author),
+    )

@@ -1,0 +1,33 @@
+"""Ends emails about missed messages by a link, without a log-in (RFC 8058)."""
+
+import secrets
+
+from hearth.core.encryption import seal_ticket, unseal_ticket
+from hearth.core.errors import INVALID_LINK, ApiError
+from hearth.core.notifications.models import PreferencesPatch
+from hearth.core.operations import OPERATIONS, Principal
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.runtime import Runtime
+
+
+def unsubscribe_url(runtime: Runtime, user_id: int) -> str:
+    """Return the link that ends a person's emails about missed messages. It does nothing else."""
+    code = seal_ticket(
+        runtime.settings.key, "unsubscribe", str(user_id).encode(), secrets.token_bytes(16)
+    )
+    return f"{runtime.settings.origin}/unsubscribe/{code}"
+
+
+def parse_unsubscribe_code(runtime: Runtime, code: str) -> int:
+    """Return the person to whom a link belongs. Raises 50020 for an invalid one."""
+    plain = unseal_ticket(runtime.settings.key, "unsubscribe", code)
+    if plain is None:
+        raise ApiError(INVALID_LINK)
+    return int(plain)
+
+
+async def unsubscribe(runtime: Runtime, code: str) -> None:
+    """End the emails of the person to whom a link belongs. Raises 50020 for an invalid one."""
+    caller = Principal(kind="user", user_id=parse_unsubscribe_code(runtime, code))
+    change = OPERATIONS["update_notification_preferences"]
+    await dispatch(runtime, change, caller, {}, PreferencesPatch(mail="never"))

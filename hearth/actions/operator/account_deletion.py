@@ -1,0 +1,286 @@
+"""Disables and deletes accounts. `docs/accounts.md` lists what is deleted and what stays."""
+
+from contextlib import suppress
+
+from msgspec import Struct
+from msgspec.structs import replace
+
+from hearth.actions.operator.exports import delete_user_export
+from hearth.actions.operator.operator_log import get_operator_id, log_operator_action
+from hearth.actions.operator.provisioning import UserSelector, find_user, lock_operators
+from hearth.actions.operator.purge import adopt_legacy_purges, find_started_purges, purge_users
+from hearth.actions.users.auth.login import reauthenticate
+from hearth.actions.users.auth.registration import links_created_by
+from hearth.actions.users.auth.revoked_sessions import revocation_rows
+from hearth.actions.webhooks.webhooks import revoke_webhook
+from hearth.core.commits import Entity
+from hearth.core.errors import ACCOUNT_DISABLED, INVALID_ACCOUNT_TYPE, OWNS_GUILDS, ApiError
+from hearth.core.events.base import Event
+from hearth.core.imports.claims.models import ANONYMIZED, ERASED
+from hearth.core.messages.dms.events import DmChannelUpdate
+from hearth.core.messages.erasure.models import Erasure
+from hearth.core.operations import OPERATIONS, SYSTEM, Principal, operation
+from hearth.core.users.auth.models import (
+    ACTIVE,
+    DELETED,
+    DISABLED,
+    SUSPENDED,
+    Account,
+    PasswordForm,
+)
+from hearth.core.users.events import RelationshipRemove
+from hearth.core.users.models import Credential, User, deleted_username
+from hearth.runtime.aggregate import Aggregate
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.maintenance import redact
+from hearth.runtime.moderation.paused import is_invite_paused, is_webhook_paused
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import HumanScope, OperatorScope, SystemUserScope
+
+
+class SuspensionForm(Struct):
+    """The new state of an account: SUSPENDED or ACTIVE. With `keep_one`, an operator stays."""
+
+    disabled: int
+    keep_one: bool = False
+
+
+class UserDeleteForm(UserSelector):
+    """A user to delete; `purge` deletes their messages too."""
+
+    purge: bool = False
+
+
+# Operations of people
+
+
+@operation("POST", "/users/@me/disable", commits=True)
+async def disable_my_account(scope: HumanScope, body: PasswordForm) -> None:
+    """Disable the caller's account and end its sessions. `undelete` at a log-in enables it."""
+    await reauthenticate(scope, body.password)
+    await _set_account_state(scope.runtime, scope.aggregate, scope.caller.user_id, DISABLED)
+
+
+@operation("POST", "/users/@me/delete", commits=True)
+async def delete_my_account(scope: HumanScope, body: PasswordForm) -> None:
+    """Delete the caller's account and bots. Their messages stay, without a name.
+
+    Refused while the caller owns guilds: transfer or delete them first. The server's last active
+    operator must make another person an operator first.
+    """
+    await reauthenticate(scope, body.password)
+    await _delete_account(scope.runtime, scope.aggregate, scope.caller.user_id, keep_one=True)
+
+
+# Operations of the operator
+
+
+@operation(name="suspend_user")
+async def suspend_user(scope: OperatorScope, body: UserSelector) -> None:
+    """Suspend a person or bot: end their sessions and refuse log-ins."""
+    await _request_suspension(
+        scope, body, SuspensionForm(SUSPENDED, keep_one=bool(get_operator_id(scope)))
+    )
+
+
+@operation(name="restore_user")
+async def restore_user(scope: OperatorScope, body: UserSelector) -> None:
+    """Enable the account of a person or bot again."""
+    await _request_suspension(scope, body, SuspensionForm(ACTIVE))
+
+
+async def _request_suspension(
+    scope: OperatorScope, body: UserSelector, request: SuspensionForm
+) -> None:
+    user = await find_user(scope.runtime, body.user)
+    action = "restore_user" if request.disabled == ACTIVE else "suspend_user"
+    await log_operator_action(scope, action, user.id)
+    await dispatch(scope.runtime, OPERATIONS["set_disabled"], SYSTEM, {"user_id": user.id}, request)
+
+
+@operation(name="set_disabled", commits=True)
+async def set_disabled(scope: SystemUserScope, body: SuspensionForm) -> None:
+    """Suspend or restore a user, under the lock of the user's aggregate."""
+    runtime, user_id = scope.runtime, int(scope.params["user_id"])
+    async with lock_operators(runtime, user_id, keep_one=body.keep_one):
+        await _set_account_state(runtime, scope.aggregate, user_id, body.disabled)
+
+
+@operation(name="delete_user")
+async def delete_user(scope: OperatorScope, body: UserDeleteForm) -> None:
+    """Delete the account of a person or bot, and with `purge` their messages.
+
+    The messages of a deleted account can be deleted later.
+    """
+    runtime = scope.runtime
+    user = await find_user(runtime, body.user)
+    await log_operator_action(scope, "delete_user", user.id)
+    if not body.purge or not user.is_deleted:
+        request = {"user_id": user.id, "keep_one": int(bool(get_operator_id(scope)))}
+        await dispatch(runtime, OPERATIONS["erase_user"], SYSTEM, request)
+    if body.purge:
+        await purge_users(runtime, [user.id])
+
+
+@operation(name="erase_user", commits=True)
+async def erase_user(scope: SystemUserScope) -> None:
+    """Delete a user, under the lock of the user's aggregate."""
+    keep_one = bool(scope.params.get("keep_one"))
+    await _delete_account(
+        scope.runtime,
+        scope.aggregate,
+        int(scope.params["user_id"]),
+        keep_one=keep_one,
+        by_operator=True,
+    )
+
+
+# Steps of a deletion
+
+
+async def _get_account(runtime: Runtime, user_id: int) -> Account:
+    return await runtime.metadata.account(user_id) or Account(user_id=user_id)
+
+
+async def _set_account_state(
+    runtime: Runtime, aggregate: Aggregate, user_id: int, state: int
+) -> None:
+    account = await _get_account(runtime, user_id)
+    if account.disabled == DELETED:
+        raise ApiError(ACCOUNT_DISABLED)
+    tokens = [] if state == ACTIVE else await runtime.metadata.user_tokens(user_id)
+    extra_rows = [replace(account, disabled=state), *revocation_rows(runtime, tokens)]
+    links = [] if state == ACTIVE else await links_created_by(runtime, user_id)
+    await runtime.commit(aggregate, [], [*tokens, *links], [], extra_rows)
+    if SUSPENDED in (account.disabled, state):
+        # The bots' tokens stay stored, so that enabling the owner needs no new ones.
+        for application in await runtime.metadata.owned_applications(user_id):
+            paused = await runtime.metadata.user_tokens(application.bot_id)
+            if state == SUSPENDED:
+                runtime.publish(aggregate, delete=paused)
+            else:
+                runtime.publish(aggregate, save=paused)
+
+
+async def _revoke_paused(runtime: Runtime, user_id: int, *, all_invites: bool) -> None:
+    """Delete paused invites and webhooks, which would resume once the account is gone."""
+    for invite in await runtime.metadata.list_invites_by_user(user_id):
+        snapshot = (await runtime.load_aggregate(invite.guild_id)).snapshot
+        if all_invites or (snapshot and await is_invite_paused(runtime, snapshot, invite)):
+            with suppress(ApiError):  # Its channel is deleted, so only the row is left.
+                await dispatch(runtime, OPERATIONS["invite_revoke"], SYSTEM, {"code": invite.code})
+            await runtime.write([], [invite])
+    for webhook in await runtime.metadata.list_webhooks_by_user(user_id):
+        snapshot = (await runtime.load_aggregate(webhook.guild_id)).snapshot
+        if snapshot and await is_webhook_paused(runtime, snapshot, webhook):
+            await revoke_webhook(runtime, webhook)
+
+
+async def _delete_account(
+    runtime: Runtime,
+    aggregate: Aggregate,
+    user_id: int,
+    *,
+    keep_one: bool = False,
+    by_operator: bool = False,
+) -> None:
+    """Delete an account in three steps: its access, its memberships, its data.
+
+    After a crash, the next start continues. With `keep_one`, the last operator is refused.
+    """
+    await runtime.load_users([user_id])
+    if runtime.user(user_id).is_deleted:
+        raise ApiError(INVALID_ACCOUNT_TYPE)
+    bots = [each.bot_id for each in await runtime.metadata.owned_applications(user_id)]
+    deleted = [user_id, *bots]
+    for each in deleted:
+        if await runtime.metadata.guilds_owned_by(each):
+            raise ApiError(OWNS_GUILDS)
+    marked = [replace(await _get_account(runtime, each), disabled=DELETED) for each in deleted]
+    revoked: list[Entity] = [Credential(user_id=user_id, password_hash="")]
+    revoked += await links_created_by(runtime, user_id)
+    tokens = [token for each in deleted for token in await runtime.metadata.user_tokens(each)]
+    async with lock_operators(runtime, user_id, keep_one=keep_one):
+        for each in deleted:
+            await _revoke_paused(runtime, each, all_invites=by_operator)
+        await runtime.commit(
+            aggregate, [], [*revoked, *tokens], [], [*marked, *revocation_rows(runtime, tokens)]
+        )
+    for each in bots:  # Under the bot's lock, so that no running change brings its data back.
+        await dispatch(runtime, OPERATIONS["forget_user"], SYSTEM, {"user_id": each})
+    await _remove_memberships(runtime, user_id)
+    await _anonymize(runtime, aggregate, user_id)
+
+
+async def finish_deletions(runtime: Runtime) -> None:
+    """Continue deletions and purges that a crash, a restore or an earlier version has left open."""
+    metadata = runtime.metadata
+    for user_id in await metadata.pending_deletions():  # Bots come before their owners.
+        with suppress(ApiError):
+            await dispatch(runtime, OPERATIONS["forget_user"], SYSTEM, {"user_id": user_id})
+    states = await metadata.erasure_states()
+    legacy = [id for id, state in states.items() if state < ANONYMIZED]
+    await adopt_legacy_purges(runtime, legacy)
+    for user_id in legacy:
+        await redact(metadata.redact_user(user_id, purge=False))
+        await runtime.write([Erasure(user_id=user_id, state=ANONYMIZED)])
+    if purged := await find_started_purges(
+        runtime, [id for id, state in states.items() if state < ERASED]
+    ):
+        await purge_users(runtime, purged)
+
+
+@operation(name="forget_user", commits=True)
+async def forget_user(scope: SystemUserScope) -> None:
+    """Finish the deletion of a user, under the lock of the user's aggregate."""
+    user_id = int(scope.params["user_id"])
+    await _remove_memberships(scope.runtime, user_id)
+    await _anonymize(scope.runtime, scope.aggregate, user_id)
+
+
+async def _remove_memberships(runtime: Runtime, user_id: int) -> None:
+    """Remove a user from all guilds and group DMs, close their DMs, and notify the others."""
+    await runtime.load_users([user_id])
+    principal = Principal(kind="bot" if runtime.user(user_id).bot else "user", user_id=user_id)
+    for guild_id in await runtime.metadata.user_guild_ids(user_id):
+        with suppress(ApiError):  # Removed meanwhile.
+            await dispatch(runtime, OPERATIONS["leave_guild"], principal, {"guild_id": guild_id})
+    for each in await runtime.metadata.list_integrations(user_id):
+        params = {"guild_id": each.guild_id, "integration_id": each.application_id}
+        with suppress(ApiError):
+            await dispatch(runtime, OPERATIONS["delete_guild_integration"], SYSTEM, params)
+    for each in await runtime.metadata.open_dms(user_id):
+        with suppress(ApiError):
+            await dispatch(
+                runtime, OPERATIONS["delete_channel"], principal, {"channel_id": each.channel.id}
+            )
+
+
+async def _anonymize(runtime: Runtime, aggregate: Aggregate, user_id: int) -> None:
+    """Delete a user's data, and keep a user without a name in its place.
+
+    Friends are notified. DMs stay in the list of the other person, so the membership is kept.
+    """
+    await delete_user_export(runtime, user_id)
+    await dispatch(runtime, OPERATIONS["withdraw_claimed"], SYSTEM, {"user_id": user_id})
+    await redact(runtime.metadata.redact_user(user_id, purge=False))
+    before = runtime.user(user_id)
+    after = User(id=user_id, username=deleted_username(user_id), bot=before.bot)
+    retained: list[Entity] = [
+        Account(user_id=user_id, disabled=DELETED),
+        Erasure(user_id=user_id, state=ANONYMIZED),
+    ]
+    retained += await runtime.metadata.recipient_rows(
+        user_id
+    )  # The deletion of the user removes them.
+    application = await runtime.metadata.bot_application(user_id) if before.bot else None
+    deleted: list[Entity] = [before] if application is None else [before, application]
+    dms = await runtime.metadata.open_dms_with(user_id)
+    events: list[Event] = [DmChannelUpdate(dm, other_id, (user_id,)) for other_id, dm in dms]
+    for mine in await runtime.metadata.relationships(user_id):
+        theirs = await runtime.metadata.relationship(mine.other_id, user_id)
+        deleted.append(mine)
+        if theirs is not None:
+            deleted.append(theirs)
+            events.append(RelationshipRemove(theirs.user_id, user_id, theirs.type, theirs.nickname))
+    await runtime.commit(aggregate, [after], deleted, events, retained)

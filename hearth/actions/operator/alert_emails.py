@@ -1,0 +1,76 @@
+"""Emails about alerts: one for a new alert, then one each week while the alert lasts."""
+
+from msgspec.structs import replace
+
+from hearth.actions.operator.alerts import flush_alerts
+from hearth.actions.users.email_addresses import confirmed_address
+from hearth.actions.users.email_queue import enqueue_email
+from hearth.core.errors import ApiError
+from hearth.core.notifications.email.ports import OutgoingEmail
+from hearth.core.notifications.email.templates import EmailBlock, EmailButton, render_email
+from hearth.core.operator.models import Alert
+from hearth.core.users.auth.models import ACTIVE
+from hearth.runtime.languages import texts_for
+from hearth.runtime.runtime import Runtime
+
+MIN_EMAIL_INTERVAL_MS = 86_400_000
+"""Minimum time between two emails about a problem that comes and goes."""
+
+REMINDER_INTERVAL_MS = 7 * MIN_EMAIL_INTERVAL_MS
+"""Time between two emails about a problem that lasts."""
+
+DELIVERY_TIMEOUT_HOURS = 72
+"""Hours for which Hearth tries to deliver an email about alerts."""
+
+
+async def email_alerts(runtime: Runtime) -> None:
+    """Send one email with the alerts that are due to each operator with a confirmed address.
+
+    An alert stays due until somebody gets it.
+    """
+    alerts, now_ms = runtime.alerts, runtime.wall_ms()
+    due = [alert for alert in alerts.active() if _is_due(alert, now_ms)]
+    if not due or not runtime.email.is_enabled:
+        return
+    reached = False
+    for operator in await runtime.metadata.operators():
+        to = await confirmed_address(runtime, operator.id) if operator.disabled == ACTIVE else None
+        if to is not None:
+            reached |= await _send(
+                runtime, operator.id, await _build_email(runtime, operator.id, to, due)
+            )
+    if reached:
+        for alert in due:
+            alerts.put(replace(alerts.by_key[alert.key], mailed_at_ms=now_ms))
+        await flush_alerts(runtime)
+
+
+def _is_due(alert: Alert, now_ms: int) -> bool:
+    is_new = alert.mailed_at_ms < (alert.raised_at_ms or 0)
+    # A clock that was ahead once must not silence an alert.
+    return abs(now_ms - alert.mailed_at_ms) >= (
+        MIN_EMAIL_INTERVAL_MS if is_new else REMINDER_INTERVAL_MS
+    )
+
+
+async def _build_email(
+    runtime: Runtime, user_id: int, to: str, alerts: list[Alert]
+) -> OutgoingEmail:
+    texts, server = await texts_for(runtime, user_id), runtime.email.name
+    template = texts.alert
+    blocks: list[EmailBlock] = [each.format(server=server) for each in template.text]
+    for alert in alerts:
+        blocks += [alert.text, f"→ {alert.remedy}"]
+    blocks.append(EmailButton(template.button, f"{runtime.settings.origin}/"))
+    subject = template.subject.format(server=server)
+    return render_email(to, subject, blocks, footer=[template.after], language=texts.language)
+
+
+async def _send(runtime: Runtime, user_id: int, email: OutgoingEmail) -> bool:
+    """Queue a letter, or send it at once if the disk is full. Return whether that worked."""
+    try:
+        await enqueue_email(runtime, user_id, email, hours=DELIVERY_TIMEOUT_HOURS)
+    except ApiError:
+        mailer = runtime.email.mailer
+        return mailer is not None and (await mailer.send(email)).result != "later"
+    return True

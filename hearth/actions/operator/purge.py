@@ -1,0 +1,97 @@
+"""Deletes everything that deleted accounts have written."""
+
+from msgspec import Struct
+
+from hearth.actions.messages.bulk_delete import PAGE_SIZE, sweep_channel
+from hearth.actions.messages.render import decode_messages
+from hearth.actions.threads.purge import ThreadSweep, sweep_threads
+from hearth.core.errors import UNAUTHORIZED, ApiError
+from hearth.core.imports.authors import ALL_GUILDS, PURGED, hash_author_id
+from hearth.core.imports.claims.models import ERASED, Objection
+from hearth.core.messages.erasure.models import Erasure
+from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.maintenance import redact
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import ChannelScope, GuildScope
+
+
+class PurgeForm(Struct):
+    """The users whose messages are deleted."""
+
+    user_ids: list[int]
+
+
+async def purge_users(runtime: Runtime, user_ids: list[int]) -> None:
+    """Purge users in one pass over the log. `finish_deletions` repeats an interrupted purge."""
+    metadata = runtime.metadata
+    for user_id in user_ids:
+        await dispatch(
+            runtime, OPERATIONS["withdraw_claimed"], SYSTEM, {"user_id": user_id, "purge": 1}
+        )
+        while kept := await metadata.list_retained_messages_by_author(user_id, 0, PAGE_SIZE):
+            await runtime.write([], kept)
+    for channel_id in await runtime.log.channels():
+        key = await runtime.aggregate_id_of(channel_id) or channel_id
+        name, params = "delete_messages_of", {"channel_id": channel_id}
+        if key != channel_id:
+            # Not as `channel_id`, for which the dispatcher would load each archived thread.
+            name, params = "delete_guild_messages_of", {"guild_id": key, "place_id": channel_id}
+        try:
+            await dispatch(runtime, OPERATIONS[name], SYSTEM, params, PurgeForm(user_ids))
+        except ApiError as exc:
+            if exc.error.status >= 500:  # Otherwise, the channel is gone meanwhile.
+                raise
+    for guild_id in await metadata.guilds_with_threads_by(user_ids):
+        await sweep_threads(runtime, guild_id, [*map(ThreadSweep, user_ids)])
+    for user_id in user_ids:
+        await redact(metadata.redact_user(user_id, purge=True))
+    await runtime.write([Erasure(user_id=user_id, state=ERASED) for user_id in user_ids])
+
+
+async def find_started_purges(runtime: Runtime, user_ids: list[int]) -> list[int]:
+    """Return the users whose purge has begun. An objection records that, so restores keep it."""
+    return await _find_erased(runtime, PURGED, user_ids)
+
+
+async def adopt_legacy_purges(runtime: Runtime, user_ids: list[int]) -> None:
+    """Record the purges among the deletions of earlier versions.
+
+    Those left the same row as an objection to imports. Only a purge left no messages.
+    """
+    purged = {*await _find_erased(runtime, ALL_GUILDS, user_ids)}
+    for channel_id in await runtime.log.channels() if purged else ():
+        before = (runtime.log.last_id(channel_id) or 0) + 1
+        while purged and before:
+            page = decode_messages(await runtime.log.page(channel_id, PAGE_SIZE, before=before))
+            purged -= {each.author_id for each in page}
+            before = page[-1].id if page else 0
+    if purged:
+        marks = (hash_author_id(runtime.settings.key, PURGED, id) for id in purged)
+        await runtime.write([Objection(mark=mark, state=ERASED) for mark in marks])
+
+
+async def _find_erased(runtime: Runtime, namespace: int, user_ids: list[int]) -> list[int]:
+    marks = {hash_author_id(runtime.settings.key, namespace, id): id for id in user_ids}
+    states = await runtime.metadata.get_objections(marks)
+    return [marks[mark] for mark, state in states.items() if state == ERASED]
+
+
+@operation(name="delete_messages_of")
+async def delete_messages_of(scope: ChannelScope, body: PurgeForm) -> None:
+    """Delete the messages of users in a private channel, a page at a time."""
+    await _delete_messages(scope, scope.channel.id, {*body.user_ids})
+
+
+@operation(name="delete_guild_messages_of")
+async def delete_guild_messages_of(scope: GuildScope, body: PurgeForm) -> None:
+    """Delete the messages of users in a channel or thread of a guild, also in a deleted one."""
+    await _delete_messages(scope, int(scope.params["place_id"]), {*body.user_ids})
+
+
+async def _delete_messages(scope: GuildScope, channel_id: int, authors: set[int]) -> None:
+    if scope.caller.kind != "system":
+        raise ApiError(UNAUTHORIZED)
+    await sweep_channel(
+        scope, channel_id, 0, lambda each: each.author_id in authors, lambda _: None
+    )

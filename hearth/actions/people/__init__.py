@@ -1,1 +1,0 @@
-"""Operations on accounts, profiles, friends and settings."""

@@ -1,0 +1,84 @@
+"""Archives threads that had no activity for their duration."""
+
+import asyncio
+import logging
+from contextlib import suppress
+
+from hearth.actions.messages.consumers.unread import catch_up
+from hearth.actions.messages.thread_activity import as_archived
+from hearth.core.errors import UNAUTHORIZED, ApiError
+from hearth.core.guilds.channels import Channel
+from hearth.core.ids import created_ms
+from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.ports.errors import StorageFullError
+from hearth.core.threads.events import ThreadUpdate
+from hearth.core.threads.models import PINNED, Thread
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import GuildScope
+
+logger = logging.getLogger(__name__)
+
+POLL_INTERVAL_S = 60.0
+"""Pause between two looks at the active threads."""
+
+BATCH_SIZE = 100
+"""Maximum threads that one commit archives."""
+
+
+async def run_auto_archive(runtime: Runtime) -> None:
+    """Archive idle threads, and free the memory of archived ones, until cancelled."""
+    while True:
+        await asyncio.sleep(POLL_INTERVAL_S)
+        try:
+            runtime.archived_threads.unload(list(runtime.aggregates.values()))
+            await archive_idle(runtime)
+        except StorageFullError as error:
+            logger.warning("idle threads not archived reason=%s", error.reason)
+        except Exception:
+            logger.exception("idle threads not archived")
+
+
+async def archive_idle(runtime: Runtime) -> None:
+    """Archive the idle threads of all guilds."""
+    await catch_up(runtime)
+    operation = OPERATIONS["archive_idle_threads"]
+    for guild_id in await runtime.metadata.guilds_with_idle_threads(runtime.wall_ms()):
+        with suppress(ApiError):  # The guild is gone, or the disk is full.
+            while (await dispatch(runtime, operation, SYSTEM, {"guild_id": guild_id})).value:
+                await runtime.load.wait_for_idle()
+
+
+@operation(name="archive_idle_threads", commits=True)
+async def archive_idle_threads(scope: GuildScope) -> bool:
+    """Archive some of a guild's idle threads; return whether there are more."""
+    if scope.caller.kind != "system":
+        raise ApiError(UNAUTHORIZED)
+    # Nobody could vote in an archived thread.
+    voting = set(await scope.runtime.metadata.channels_with_open_polls(scope.guild.id))
+    now_ms = scope.runtime.wall_ms()
+    idle = [
+        candidate
+        for candidate in scope.snapshot.threads.values()
+        if _is_idle(scope, candidate, now_ms)
+    ]
+    idle = [candidate for candidate in idle if candidate.channel.id not in voting]
+    idle.sort(key=lambda candidate: candidate.idle_at_ms)
+    save: list[Channel] = []
+    at_ms = 0
+    for thread in idle[:BATCH_SIZE]:
+        # Lists are paged by this time, so threads that are archived together get different ones.
+        at_ms = max(thread.idle_at_ms, at_ms + 1)
+        save.append(as_archived(thread, at_ms))
+    if save:
+        await scope.commit(save=save, events=[ThreadUpdate(candidate.id) for candidate in save])
+    return len(idle) > BATCH_SIZE
+
+
+def _is_idle(scope: GuildScope, thread: Thread, now_ms: int) -> bool:
+    channel = thread.channel
+    if thread.idle_at_ms > now_ms or channel.flags & PINNED:
+        return False
+    # The counters may lack the newest message.
+    sent_ms = created_ms(scope.runtime.log.last_id(channel.id) or 0)
+    return sent_ms + (channel.auto_archive_duration or 0) * 60_000 <= now_ms

@@ -1,0 +1,91 @@
+"""Creates posts in forums and media channels, and reads their first messages."""
+
+from copy import copy
+
+from msgspec import Struct
+from msgspec.structs import asdict, replace
+
+from hearth.actions.messages.automod import screen_title
+from hearth.actions.messages.files.attachments import attachment_rows
+from hearth.actions.messages.messages import compose_first_message, send_message
+from hearth.actions.messages.render import render_messages, try_decode_message
+from hearth.actions.messages.thread_activity import users_added_by
+from hearth.actions.threads.forum_tags import validate_tags
+from hearth.actions.threads.start import (
+    check_thread_slow_mode,
+    new_thread,
+    render_new_thread,
+    start_thread,
+)
+from hearth.core.errors import invalid_form
+from hearth.core.guilds.channels import Channel, ChannelType
+from hearth.core.messages.events import MessageAck
+from hearth.core.messages.models import Message, MessageObject, WebhookOrigin
+from hearth.core.permissions import P
+from hearth.core.threads.forum_posts import PostObject, ThreadOrPostBody
+from hearth.runtime.scopes import ChannelScope
+
+
+class NewPost(Struct):
+    """A post that has passed all checks. Its files are stored, the rest is not."""
+
+    thread: Channel
+    message: Message
+
+
+async def compose_post(
+    scope: ChannelScope, body: ThreadOrPostBody, via: WebhookOrigin | None = None
+) -> NewPost:
+    """Return a new post of this forum. The permissions of the forum apply to its first message."""
+    scope.require(P.SEND_MESSAGES)
+    if body.message is None:
+        raise invalid_form((("message",), "BASE_TYPE_REQUIRED", "This field is required"))
+    tags = validate_tags(scope, scope.channel, body.applied_tags or [])
+    thread = new_thread(
+        scope, scope.runtime.make_id(), ChannelType.PUBLIC_THREAD, body, applied_tags=tags
+    )
+    check_thread_slow_mode(scope)
+    scope.runtime.require_log_space()
+    await screen_title(scope, thread)
+    message = await compose_first_message(scope, body.message, via)
+    return NewPost(thread, replace(message, id=thread.id, channel_id=thread.id))
+
+
+async def publish_post(scope: ChannelScope, post: NewPost) -> PostObject:
+    """Commit a post, then send its first message. The caller holds the guild's lock."""
+    thread, message, runtime = post.thread, post.message, scope.runtime
+    await start_thread(
+        scope,
+        thread,
+        starter_id=thread.id,
+        user_ids=await users_added_by(scope, thread, message),
+        # The files were stored as those of the forum, because the thread did not exist.
+        store_only=attachment_rows(None, thread.id, message.author_id, message.attachments),
+    )
+    first = await send_message(_post_scope(scope, thread), message)
+    if scope.caller.kind == "user":
+        runtime.acknowledge(
+            MessageAck(scope.caller.user_id, scope.channel.id, thread.id, runtime.wall_ms())
+        )
+    return PostObject(**asdict(render_new_thread(scope, thread)), message=first)
+
+
+async def first_messages(scope: ChannelScope, post_ids: list[int]) -> list[MessageObject]:
+    """Return the first messages of posts of this forum."""
+    rendered: list[MessageObject] = []
+    snapshot = await scope.runtime.archived_threads.extend_snapshot(scope.snapshot, post_ids)
+    for post_id in post_ids:
+        post, first = (
+            snapshot.channel(post_id),
+            try_decode_message(scope.runtime.log.get(post_id, post_id)),
+        )
+        if post is not None and first is not None:
+            rendered += await render_messages(_post_scope(scope, post), [first])
+    return rendered
+
+
+def _post_scope(scope: ChannelScope, thread: Channel) -> ChannelScope:
+    """Return the scope of a post, with the permissions that the caller has in its forum."""
+    post_scope = copy(scope)
+    post_scope.channel, post_scope.snapshot = thread, scope.aggregate.snapshot or scope.snapshot
+    return post_scope

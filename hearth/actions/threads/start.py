@@ -1,0 +1,129 @@
+"""Builds and commits a new thread or post."""
+
+from collections.abc import Sequence
+from functools import partial
+from typing import Any
+
+from hearth.actions.messages.thread_activity import (
+    MAX_MEMBERS_PER_THREAD,
+    eligible_thread_members,
+    free_active_thread_slot,
+    new_thread_members,
+)
+from hearth.actions.threads.update import thread_audit
+from hearth.core.commits import Entity
+from hearth.core.errors import (
+    SLOWMODE,
+    rate_limited,
+)
+from hearth.core.guilds.channels import Channel
+from hearth.core.permissions import P
+from hearth.core.threads.events import (
+    ThreadCreate,
+    ThreadDelete,
+    ThreadMembersUpdate,
+    render_thread,
+)
+from hearth.core.threads.models import (
+    DEFAULT_ARCHIVE_MINUTES,
+    ThreadCount,
+    ThreadFromMessage,
+    ThreadObject,
+    searchable_name,
+)
+from hearth.runtime.scopes import ChannelScope
+
+
+def new_thread(
+    scope: ChannelScope, thread_id: int, kind: int, body: ThreadFromMessage, **fields: Any
+) -> Channel:
+    """Return the caller's new thread in this channel. `fields` are further fields of `Channel`."""
+    parent, now_ms = scope.channel, scope.runtime.wall_ms()
+    slow_s = body.rate_limit_per_user
+    if slow_s is None:
+        slow_s = parent.default_thread_rate_limit_per_user or 0
+    elif slow_s < (parent.default_thread_rate_limit_per_user or 0):
+        scope.require(P.MANAGE_THREADS)
+    minutes = body.auto_archive_duration or parent.default_auto_archive_duration
+    return Channel(
+        id=thread_id,
+        guild_id=parent.guild_id,
+        type=kind,
+        name=body.name,
+        name_words=searchable_name(body.name),
+        parent_id=parent.id,
+        owner_id=scope.caller.user_id,
+        rate_limit_per_user=slow_s,
+        auto_archive_duration=minutes or DEFAULT_ARCHIVE_MINUTES,
+        archive_changed_ms=now_ms,
+        created_at_ms=now_ms,
+        **fields,
+    )
+
+
+async def start_thread(
+    scope: ChannelScope,
+    thread: Channel,
+    *,
+    starter_id: int = 0,
+    user_ids: Sequence[int] = (),
+    store_only: Sequence[Entity] = (),
+) -> None:
+    """Commit a new thread in the caller's channel. The caller holds the guild's lock.
+
+    The caller and `user_ids` join. The message `starter_id` will open the thread.
+    """
+    slowed = check_thread_slow_mode(scope)
+    joining = eligible_thread_members(scope.snapshot, thread, [scope.caller.user_id, *user_ids])[
+        :MAX_MEMBERS_PER_THREAD
+    ]
+    save, events = free_active_thread_slot(scope)
+    save += [thread, ThreadCount(thread_id=thread.id, starter_id=starter_id)]
+    save += new_thread_members(scope, thread.id, joining)
+    events.append(ThreadCreate(thread.id))
+    if joining:
+        events.append(ThreadMembersUpdate(thread.id, added=tuple(joining), founding=True))
+    await scope.commit(
+        save=save, audit=[thread_audit(None, thread)], events=events, store_only=store_only
+    )
+    if starter_id:
+        scope.rollback.append(partial(_discard, scope, thread))
+    if slowed:
+        interval_s, now = scope.channel.rate_limit_per_user, scope.runtime.clock.now()
+        scope.runtime.counters.slow_mode.use(_slow_mode_key(scope), 1, 1, now, interval_s)
+        scope.rollback.append(
+            partial(scope.runtime.counters.slow_mode.refund, _slow_mode_key(scope))
+        )
+
+
+async def _discard(scope: ChannelScope, thread: Channel) -> None:
+    """Delete a new thread whose first message the log has failed to store."""
+    runtime = scope.runtime
+    if runtime.log.last_id(thread.id) is None:
+        entries = await runtime.metadata.audit_entries(scope.guild.id, 1, target_id=thread.id)
+        await scope.commit(delete=[thread, *entries], events=[ThreadDelete(thread.id, thread, ())])
+
+
+def _slow_mode_key(scope: ChannelScope) -> tuple[int, int]:
+    """Return the key of a person's wait for new threads. Messages have a wait of their own."""
+    return -scope.channel.id, scope.caller.user_id
+
+
+def check_thread_slow_mode(scope: ChannelScope) -> bool:
+    """Refuse a caller who has to wait in slow mode; return whether slow mode applies to them."""
+    if not scope.channel.rate_limit_per_user or scope.caller.kind != "user":
+        return False
+    if scope.has_permission(P.BYPASS_SLOWMODE):
+        return False
+    now = scope.runtime.clock.now()
+    if cooldown := scope.runtime.counters.slow_mode.get(_slow_mode_key(scope), now):
+        raise rate_limited(round(cooldown.ends - now, 3), error=SLOWMODE)
+    return True
+
+
+def render_new_thread(scope: ChannelScope, channel: Channel) -> ThreadObject:
+    """Return a thread that the caller has just started."""
+    assert scope.aggregate.snapshot is not None
+    return render_thread(
+        scope.aggregate, scope.aggregate.snapshot.threads[channel.id], scope.caller.user_id
+    )

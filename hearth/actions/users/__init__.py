@@ -1,0 +1,1 @@
+"""Operations on profiles, relationships, presence, read states and settings."""

@@ -1,0 +1,1 @@
+"""Registration, login, sessions, two-factor authentication, passkeys and SSO."""

@@ -1,0 +1,79 @@
+"""The ways in which a person can log in: password, passkeys and providers. One always stays."""
+
+from msgspec import UNSET
+
+from hearth.actions.users.auth.passkey_protocol import relying_party
+from hearth.core.errors import invalid_form
+from hearth.core.ids import created_ms
+from hearth.core.operations import operation
+from hearth.core.serialization import timestamp
+from hearth.core.users.auth.login_methods import (
+    IdentityObject,
+    LoginMethodsObject,
+    OperatorResetObject,
+    SsoIdentity,
+    passkey_object,
+)
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import HumanScope
+
+MAX_LISTED_RESETS = 20
+"""Maximum password links from operators that a person is shown, the newest first."""
+
+
+@operation("GET", "/users/@me/ways-in", name="get_ways_in")
+async def get_login_methods(scope: HumanScope) -> LoginMethodsObject:
+    """Return whether the caller has a password, their passkeys, and their linked accounts."""
+    return await load_login_methods(scope.runtime, scope.caller.user_id)
+
+
+async def load_login_methods(runtime: Runtime, user_id: int) -> LoginMethodsObject:
+    """Return the ways in which a person can log in, and those that no longer work."""
+    metadata, domain = runtime.metadata, passkey_domain(runtime)
+    credential = await metadata.credential(user_id)
+    resets = await metadata.console_resets(user_id, MAX_LISTED_RESETS)
+    await runtime.load_users({reset.person_id for reset in resets})
+    rendered = [
+        OperatorResetObject(runtime.user(e.person_id).username, timestamp(e.at_ms)) for e in resets
+    ]
+    return LoginMethodsObject(
+        password=credential is not None and credential.password_hash != "",
+        passkeys=[passkey_object(each, domain) for each in await metadata.passkeys(user_id)],
+        identities=[identity_object(runtime, each) for each in await metadata.identities(user_id)],
+        operator_resets=rendered or UNSET,
+    )
+
+
+async def require_other_login_method(runtime: Runtime, user_id: int, without: int) -> None:
+    """Refuse to remove a passkey or identity, by its ID, unless another way works.
+
+    The caller must hold the lock of the user's aggregate.
+    """
+    methods = await load_login_methods(runtime, user_id)
+    working = {passkey.id for passkey in methods.passkeys if passkey.usable}
+    working |= {identity.id for identity in methods.identities if identity.provider is not None}
+    if not methods.password and not working - {str(without)}:
+        message = "This is the last way to log in. Set a password or add a passkey first."
+        raise invalid_form((("id",), "LAST_WAY_IN", message))
+
+
+def passkey_domain(runtime: Runtime) -> str | None:
+    """Return the domain of this server's passkeys, or None if it can have none."""
+    site = relying_party(runtime.settings.origin)
+    return None if site is None else site.domain
+
+
+def identity_object(runtime: Runtime, identity: SsoIdentity) -> IdentityObject:
+    """Return a linked account as its owner sees it."""
+    ids = [
+        id
+        for id, provider in runtime.auth.sso_providers.items()
+        if provider.issuer == identity.issuer
+    ]
+    return IdentityObject(
+        id=str(identity.id),
+        provider=ids[0] if ids else None,
+        issuer=identity.issuer,
+        subject=identity.subject,
+        created_at=timestamp(created_ms(identity.id)),
+    )

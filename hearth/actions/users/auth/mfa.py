@@ -1,0 +1,174 @@
+"""The second factor: an authenticator and backup codes (discord-userdoccers)."""
+
+import asyncio
+import secrets
+from base64 import b32encode
+from urllib.parse import quote
+
+from msgspec.structs import replace
+
+from hearth.actions.users.auth.login import (
+    begin_attempt,
+    consume_mfa_code,
+    hash_backup_code,
+    normalize_mfa_code,
+    reauthenticate,
+)
+from hearth.actions.users.auth.sessions import rotate_token
+from hearth.actions.users.users import render_own_user
+from hearth.core.encryption import seal
+from hearth.core.errors import (
+    INVALID_MFA_CODE,
+    MFA_ENABLED_ALREADY,
+    MFA_NEEDED,
+    MFA_NOT_ENABLED,
+    MISSING_PERMISSIONS,
+    ApiError,
+    invalid_form,
+)
+from hearth.core.guilds.audit_log import AuditAction
+from hearth.core.guilds.events import GuildUpdate
+from hearth.core.notifications.email.templates import truncate_line
+from hearth.core.operations import operation
+from hearth.core.patch import diff_fields
+from hearth.core.rate_limits import Rate
+from hearth.core.users.auth.login_methods import TotpQr, TotpQrForm
+from hearth.core.users.auth.models import (
+    BackupCodeObject,
+    BackupCodes,
+    BackupCodesForm,
+    MfaCodeSubmission,
+    MfaLevelObject,
+    MfaLevelPut,
+    RecoveryCode,
+    SecondFactor,
+    TokenObject,
+    TotpDisable,
+    TotpEnable,
+    TotpEnabled,
+)
+from hearth.core.users.auth.totp import parse_secret, verify_code
+from hearth.core.users.events import UserUpdate
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import AuditDraft, GuildScope, HumanScope
+
+BACKUP_CODE_COUNT = 10
+BACKUP_CODE_ALPHABET = "abcdefghjkmnpqrstuvwxyz23456789"
+"""Letters and digits that are not easily confused on paper."""
+
+
+@operation("POST", "/users/@me/mfa/totp/qr", rate=Rate(10, per=60))
+async def draw_totp_secret(scope: HumanScope, body: TotpQrForm) -> TotpQr:
+    """Return the QR code that gives a secret to an authenticator. Nothing is stored."""
+    runtime, caller_id = scope.runtime, scope.caller.user_id
+    await runtime.load_users([caller_id])
+    secret = b32encode(_parse_secret(body.secret)).decode().rstrip("=")
+    # Authenticators read a colon as the end of the server's name.
+    server = quote(truncate_line(runtime.settings.name.replace(":", " "), 40), safe="")
+    url = f"otpauth://totp/{server}:{quote(runtime.user(caller_id).username)}?secret={secret}&issuer={server}"
+    return TotpQr(url=url, image=await asyncio.to_thread(_qr_code, url))
+
+
+def _qr_code(text: str) -> str:
+    import segno  # Most servers never need this module.
+
+    return segno.make_qr(text, error="m").svg_data_uri(light="#fff", omitsize=True)
+
+
+def _parse_secret(text: str) -> bytes:
+    secret = parse_secret(text)
+    if secret is None:
+        message = "The secret must be 10 to 64 bytes in Base32."
+        raise invalid_form((("secret",), "INVALID_SECRET", message))
+    return secret
+
+
+@operation("POST", "/users/@me/mfa/totp/enable", commits=True)
+async def enable_totp(scope: HumanScope, body: TotpEnable) -> TotpEnabled:
+    """Enable an authenticator as second factor, and return backup codes.
+
+    All other sessions of the caller end.
+    """
+    runtime, caller_id = scope.runtime, scope.caller.user_id
+    await reauthenticate(scope, body.password)
+    if await runtime.metadata.second_factor(caller_id) is not None:
+        raise ApiError(MFA_ENABLED_ALREADY)
+    secret = _parse_secret(body.secret or "")
+    attempt = await begin_attempt(scope, f"mfa {caller_id}", caller_id)
+    step = (
+        verify_code(secret, normalize_mfa_code(body.code), runtime.clock.wall())
+        if body.code
+        else None
+    )
+    if step is None:
+        raise ApiError(INVALID_MFA_CODE)
+    attempt.succeed()
+    encrypted = seal(runtime.settings.key, f"totp {caller_id}", secret, secrets.token_bytes(16))
+    factor = SecondFactor(user_id=caller_id, secret=encrypted, step=step)
+    codes, rows = _generate_backup_codes(runtime, caller_id)
+    old_codes = await runtime.metadata.recovery_codes(caller_id)
+    event = UserUpdate(caller_id, await render_own_user(runtime, caller_id, mfa=True))
+    token = await rotate_token(scope, store_only=[factor, *rows], delete=old_codes, events=[event])
+    return TotpEnabled(token=token, backup_codes=codes)
+
+
+@operation("POST", "/users/@me/mfa/totp/disable", commits=True)
+async def disable_totp(scope: HumanScope, body: TotpDisable) -> TokenObject:
+    """Disable the second factor. All other sessions of the caller end."""
+    runtime, caller_id = scope.runtime, scope.caller.user_id
+    factor = await runtime.metadata.second_factor(caller_id)
+    if factor is None:
+        raise ApiError(MFA_NOT_ENABLED)
+    attempt = await begin_attempt(scope, f"mfa {caller_id}", caller_id)
+    await consume_mfa_code(runtime, caller_id, MfaCodeSubmission(body.code))
+    attempt.succeed()
+    old_codes = await runtime.metadata.recovery_codes(caller_id)
+    event = UserUpdate(caller_id, await render_own_user(runtime, caller_id, mfa=False))
+    return TokenObject(token=await rotate_token(scope, delete=[factor, *old_codes], events=[event]))
+
+
+@operation("POST", "/users/@me/mfa/codes-verification", commits=True)
+async def regenerate_backup_codes(scope: HumanScope, body: BackupCodesForm) -> BackupCodes:
+    """Create new backup codes. The old codes become invalid."""
+    runtime, caller_id = scope.runtime, scope.caller.user_id
+    await reauthenticate(scope, body.password)
+    if await runtime.metadata.second_factor(caller_id) is None:
+        raise ApiError(MFA_NOT_ENABLED)
+    if not body.regenerate:
+        message = "Codes are shown when they are made and never again: regenerate them."
+        raise invalid_form((("regenerate",), "CODES_NOT_KEPT", message))
+    codes, rows = _generate_backup_codes(runtime, caller_id)
+    await runtime.write(rows, await runtime.metadata.recovery_codes(caller_id))
+    return BackupCodes(backup_codes=codes)
+
+
+@operation("POST", "/guilds/{guild_id}/mfa", commits=True)
+async def set_guild_mfa_level(scope: GuildScope, body: MfaLevelPut) -> MfaLevelObject:
+    """Decide whether moderators need a second factor. Only the owner can, with a second factor."""
+    guild = scope.guild
+    if scope.member is not None and scope.member.user_id != guild.owner_id:
+        raise ApiError(MISSING_PERMISSIONS)
+    if scope.caller.kind == "user" and not scope.caller.mfa:
+        raise ApiError(MFA_NEEDED)
+    after = replace(guild, mfa_level=body.level)
+    if after != guild:
+        audit_changes = diff_fields(guild, after, ["mfa_level"])
+        await scope.commit(
+            save=[after],
+            audit=[AuditDraft(AuditAction.GUILD_UPDATE, guild.id, audit_changes)],
+            events=[GuildUpdate()],
+        )
+    return MfaLevelObject(level=body.level)
+
+
+def _generate_backup_codes(
+    runtime: Runtime, user_id: int
+) -> tuple[list[BackupCodeObject], list[RecoveryCode]]:
+    """Return new backup codes, and the rows that store them."""
+    codes: list[BackupCodeObject] = []
+    rows: list[RecoveryCode] = []
+    for _ in range(BACKUP_CODE_COUNT):
+        code = "".join(secrets.choice(BACKUP_CODE_ALPHABET) for _ in range(10))
+        codes.append(BackupCodeObject(user_id=str(user_id), code=f"{code[:5]}-{code[5:]}"))
+        rows.append(RecoveryCode(user_id=user_id, hash=hash_backup_code(runtime, user_id, code)))
+    return codes, rows

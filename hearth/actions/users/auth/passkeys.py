@@ -1,0 +1,267 @@
+"""Passkeys: logging in with one, and managing them (discord-userdoccers)."""
+
+import asyncio
+import hashlib
+import secrets
+from collections.abc import Sequence
+
+from msgspec import UNSET
+from msgspec.structs import replace
+
+from hearth.actions.users.auth import passkey_protocol, tickets
+from hearth.actions.users.auth.login import (
+    LoginAttempt,
+    begin_attempt,
+    complete_passwordless_login,
+    reauthenticate,
+)
+from hearth.actions.users.auth.login_methods import passkey_domain, require_other_login_method
+from hearth.actions.users.auth.passkey_protocol import (
+    CHALLENGE_TTL_S,
+    InvalidCredentialError,
+    RelyingParty,
+)
+from hearth.actions.users.auth.security_emails import notify_login_method_added
+from hearth.core.errors import ROUTE_NOT_FOUND, ApiError, invalid_form
+from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.ports.errors import ConflictError
+from hearth.core.rate_limits import Rate
+from hearth.core.users.auth.login_methods import (
+    WEBAUTHN,
+    ChallengeObject,
+    Passkey,
+    PasskeyAssertionForm,
+    PasskeyCreate,
+    PasskeyCreated,
+    PasskeyLogin,
+    PasskeyObject,
+    PasskeyPatch,
+    PasskeyUse,
+    ProofObject,
+    UsedChallenge,
+    passkey_object,
+)
+from hearth.core.users.auth.models import PasswordForm
+from hearth.core.users.models import LoginObject
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import HumanScope, PublicScope, Scope, SystemUserScope
+
+MAX_PASSKEYS = 20
+"""Maximum passkeys per person."""
+
+CHALLENGE_BYTES = 32
+
+LOGIN_PURPOSE, REGISTER_PURPOSE, PROOF_PURPOSE = "passkey login", "passkey new", "passkey proof"
+"""The uses of tickets."""
+
+PASSKEYS_PATH = "/users/@me/mfa/webauthn/credentials"
+
+
+# Logging in
+
+
+@operation("POST", "/auth/passwordless/start")
+async def start_passkey_login(scope: PublicScope) -> ChallengeObject:
+    """Return a challenge that any passkey of this server can answer."""
+    return _issue_challenge(scope.runtime, LOGIN_PURPOSE)
+
+
+@operation("POST", "/auth/conditional/start")
+async def start_passkey_autofill(scope: PublicScope) -> ChallengeObject:
+    """Return the same kind of challenge, for clients that offer passkeys in the name field."""
+    return _issue_challenge(scope.runtime, LOGIN_PURPOSE)
+
+
+@operation("POST", "/auth/conditional/finish")
+async def login_with_passkey(scope: PublicScope, body: PasskeyLogin) -> LoginObject:
+    """Log in with a passkey. The reply has a token, or a ticket for a second factor."""
+    passkey, attempt = await _authenticate(scope, LOGIN_PURPOSE, body)
+    return await complete_passwordless_login(scope, passkey, attempt, undelete=body.undelete)
+
+
+@operation("POST", "/users/@me/proofs/passkey/start")
+async def start_passkey_proof(scope: HumanScope) -> ChallengeObject:
+    """Return a challenge for the caller's passkeys, to get a proof in place of the password."""
+    passkeys = await scope.runtime.metadata.passkeys(scope.caller.user_id)
+    return _issue_challenge(scope.runtime, tickets.session_purpose(scope, PROOF_PURPOSE), passkeys)
+
+
+@operation("POST", "/users/@me/proofs/passkey")
+async def prove_with_passkey(scope: HumanScope, body: PasskeyAssertionForm) -> ProofObject:
+    """Return a proof that this session can send wherever the current password is needed."""
+    _, attempt = await _authenticate(
+        scope,
+        tickets.session_purpose(scope, PROOF_PURPOSE),
+        body,
+        expected_user_id=scope.caller.user_id,
+    )
+    attempt.succeed()
+    return tickets.issue_proof(scope)
+
+
+def _issue_challenge(
+    runtime: Runtime, purpose: str, allowed: Sequence[Passkey] = ()
+) -> ChallengeObject:
+    challenge = secrets.token_bytes(CHALLENGE_BYTES)
+    return ChallengeObject(
+        ticket=tickets.issue(runtime, purpose, challenge, CHALLENGE_TTL_S),
+        challenge=passkey_protocol.request_options(
+            _require_relying_party(runtime), challenge, allowed
+        ),
+    )
+
+
+async def _authenticate(
+    scope: Scope, purpose: str, body: PasskeyAssertionForm, expected_user_id: int | None = None
+) -> tuple[Passkey, LoginAttempt]:
+    """Return the passkey that has answered, and the attempt that counts it."""
+    runtime = scope.runtime
+    challenge = tickets.redeem(runtime, purpose, body.ticket, bytes)
+    try:
+        credential_id = passkey_protocol.parse_credential_id(body.credential)
+    except InvalidCredentialError:
+        raise _invalid_passkey_error() from None
+    passkey = await runtime.metadata.passkey(credential_id)
+    name = f"passkey {hashlib.sha256(credential_id).hexdigest()[:32]}"
+    attempt = await begin_attempt(scope, name, None if passkey is None else passkey.user_id)
+    if passkey is None or expected_user_id not in (None, passkey.user_id):
+        raise _unknown_passkey_error()
+    used = PasskeyUse(credential_id=credential_id, challenge=challenge, answer=body.credential)
+    await dispatch(runtime, OPERATIONS["use_passkey"], SYSTEM, {"user_id": passkey.user_id}, used)
+    return passkey, attempt
+
+
+@operation(name="use_passkey", commits=True)
+async def use_passkey(scope: SystemUserScope, body: PasskeyUse) -> None:
+    """Check the answer of a passkey. The aggregate's lock makes each challenge work only once."""
+    runtime, user_id = scope.runtime, int(scope.params["user_id"])
+    passkey = await runtime.metadata.passkey(body.credential_id)
+    if passkey is None or passkey.user_id != user_id:
+        raise _unknown_passkey_error()
+    used_challenges = await runtime.metadata.used_challenges(user_id)
+    if any(row.challenge == body.challenge for row in used_challenges):
+        raise tickets.invalid_ticket_error()
+    site = _require_relying_party(runtime)
+    try:
+        count = await asyncio.to_thread(
+            passkey_protocol.verify_assertion, site, body.challenge, body.answer, passkey
+        )
+    except InvalidCredentialError:
+        raise _invalid_passkey_error() from None
+    used = replace(passkey, sign_count=count, used_at_ms=runtime.wall_ms())
+    await _save_passkey(runtime, used, body.challenge, used_challenges)
+
+
+# A person's passkeys
+
+
+@operation("GET", PASSKEYS_PATH)
+async def list_passkeys(scope: HumanScope) -> list[PasskeyObject]:
+    """Return the caller's passkeys, the oldest first."""
+    passkeys = await scope.runtime.metadata.passkeys(scope.caller.user_id)
+    return [passkey_object(passkey, passkey_domain(scope.runtime)) for passkey in passkeys]
+
+
+@operation("POST", PASSKEYS_PATH, commits=True, rate=Rate(20, per=60))
+async def create_passkey(scope: HumanScope, body: PasskeyCreate) -> PasskeyCreated:
+    """Add a passkey in two calls. The first one has the password, and returns a challenge.
+
+    The second one has the ticket of the challenge, the browser's answer and a name.
+    """
+    runtime, caller_id = scope.runtime, scope.caller.user_id
+    site, purpose = (
+        _require_relying_party(runtime),
+        tickets.session_purpose(scope, REGISTER_PURPOSE),
+    )
+    await runtime.load_users([caller_id])
+    passkeys = await runtime.metadata.passkeys(caller_id)
+    if len(passkeys) >= MAX_PASSKEYS:
+        message = f"An account can have {MAX_PASSKEYS} passkeys. Delete one first."
+        raise invalid_form((("credential",), "TOO_MANY_PASSKEYS", message))
+    if body.ticket is UNSET:
+        await reauthenticate(scope, body.password or None)
+        challenge = secrets.token_bytes(CHALLENGE_BYTES)
+        options = passkey_protocol.creation_options(
+            site, runtime.settings.name, challenge, runtime.user(caller_id), passkeys
+        )
+        ticket = tickets.issue(runtime, purpose, challenge, CHALLENGE_TTL_S)
+        return PasskeyCreated(ticket=ticket, challenge=options)
+    challenge = tickets.redeem(runtime, purpose, body.ticket, bytes)
+    await tickets.require_active_session(scope)
+    name = body.name
+    if name is UNSET:
+        raise invalid_form((("name",), "BASE_TYPE_REQUIRED", "This field is required"))
+    used_challenges = await runtime.metadata.used_challenges(caller_id)
+    if any(row.challenge == challenge for row in used_challenges):
+        raise tickets.invalid_ticket_error()
+    try:
+        key = await asyncio.to_thread(
+            passkey_protocol.verify_registration, site, challenge, body.credential or ""
+        )
+    except InvalidCredentialError:
+        raise _invalid_passkey_error() from None
+    passkey = Passkey(
+        id=runtime.make_id(), user_id=caller_id, domain=site.domain, name=name, **key._asdict()
+    )
+    try:
+        await _save_passkey(runtime, passkey, challenge, used_challenges)
+    except ConflictError:
+        message = "This passkey is registered already."
+        raise invalid_form((("credential",), "PASSKEY_EXISTS", message)) from None
+    await notify_login_method_added(scope, runtime.user(caller_id))
+    return PasskeyCreated(id=str(passkey.id), type=WEBAUTHN, name=name)
+
+
+@operation("PATCH", PASSKEYS_PATH + "/{passkey_id}", commits=True)
+async def update_passkey(scope: HumanScope, passkey_id: int, body: PasskeyPatch) -> PasskeyObject:
+    """Rename one of the caller's passkeys."""
+    passkey = replace(await _require_own_passkey(scope, passkey_id), name=body.name)
+    await scope.runtime.write([passkey])
+    return passkey_object(passkey, passkey_domain(scope.runtime))
+
+
+@operation("DELETE", PASSKEYS_PATH + "/{passkey_id}", commits=True)
+async def delete_passkey(scope: HumanScope, passkey_id: int, body: PasswordForm) -> None:
+    """Delete one of the caller's passkeys, unless it is their last way to log in."""
+    passkey = await _require_own_passkey(scope, passkey_id)
+    await reauthenticate(scope, body.password)
+    await require_other_login_method(scope.runtime, scope.caller.user_id, passkey_id)
+    await scope.runtime.write([], [passkey])
+
+
+async def _require_own_passkey(scope: HumanScope, passkey_id: int) -> Passkey:
+    for passkey in await scope.runtime.metadata.passkeys(scope.caller.user_id):
+        if passkey.id == passkey_id:
+            return passkey
+    raise ApiError(ROUTE_NOT_FOUND)
+
+
+async def _save_passkey(
+    runtime: Runtime, passkey: Passkey, challenge: bytes, used_challenges: Sequence[UsedChallenge]
+) -> None:
+    """Store a passkey with the challenge that it has answered, and delete expired challenges."""
+    now = runtime.wall_ms()
+    until = now + 2 * CHALLENGE_TTL_S * 1000  # The row outlives the ticket, because clocks differ.
+    used = UsedChallenge(user_id=passkey.user_id, challenge=challenge, expires_at_ms=until)
+    await runtime.write(
+        [passkey, used], [row for row in used_challenges if row.expires_at_ms < now]
+    )
+
+
+def _require_relying_party(runtime: Runtime) -> RelyingParty:
+    site = passkey_protocol.relying_party(runtime.settings.origin)
+    if site is None:
+        message = "Passkeys need a domain and HTTPS. Ask the operator to set public_url in [http]."
+        raise invalid_form((("credential",), "NO_PASSKEYS_HERE", message))
+    return site
+
+
+def _invalid_passkey_error() -> ApiError:
+    message = "The answer of the passkey is invalid. Begin again."
+    return invalid_form((("credential",), "INVALID_PASSKEY", message))
+
+
+def _unknown_passkey_error() -> ApiError:
+    message = "This passkey was deleted, or belongs to another account. Choose another way."
+    return invalid_form((("credential",), "UNKNOWN_PASSKEY", message))

@@ -1,0 +1,475 @@
+"""Registration, one-time links and password resets."""
+
+import hashlib
+import secrets
+from collections.abc import Sequence
+from functools import partial
+
+import msgspec
+from msgspec.structs import replace
+
+from hearth.actions.guilds.invites import validate_registration_invite
+from hearth.actions.messages.scheduled import hold_scheduled
+from hearth.actions.users.auth.login import (
+    begin_attempt,
+    consume_mfa_code,
+    hash_password,
+    issue_token,
+    make_credential,
+    reenable_account,
+    request_info,
+    require_enabled,
+)
+from hearth.actions.users.auth.passkey_protocol import relying_party
+from hearth.actions.users.auth.revoked_sessions import revocation_rows
+from hearth.actions.users.auth.security_emails import notify_if_new_device, notify_password_changed
+from hearth.actions.users.email_addresses import confirmed_address, email_disabled_error
+from hearth.actions.users.email_queue import (
+    acquire_email_quota,
+    enqueue_account_email,
+    hash_email_address,
+)
+from hearth.core.commits import Entity
+from hearth.core.errors import (
+    INVALID_LINK,
+    REGISTRATION_CLOSED,
+    ApiError,
+    invalid_form,
+    rate_limited,
+)
+from hearth.core.i18n.negotiation import negotiate_locale
+from hearth.core.operations import OPERATIONS, SYSTEM, Principal, operation
+from hearth.core.operator.models import UNKNOWN_UID, OperatorLogEntry
+from hearth.core.ports.errors import ConflictError
+from hearth.core.rate_limits import Rate
+from hearth.core.users import usernames
+from hearth.core.users.auth.models import (
+    ACTIVE,
+    DISABLED,
+    Account,
+    ClaimLinkForm,
+    ClaimLinkStatusObject,
+    ForgotPasswordForm,
+    MfaCodeSubmission,
+    NewAccountObject,
+    NewPassword,
+    OneTimeLink,
+    ProviderObject,
+    RegisterForm,
+    RegistrationOptionsObject,
+    ResetObject,
+    ResetPasswordForm,
+    password_problem,
+)
+from hearth.core.users.models import Credential, User
+from hearth.core.users.settings import JSON_SETTINGS, UserSetting, UserSettingsPatch
+from hearth.core.validation import FormProblem
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.languages import accept_language, texts_for
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import PublicScope, SystemUserScope
+
+LINK_TTL_S = 24 * 3600
+"""Time for which a claim or reset link is valid."""
+
+EMAIL_RESET_KIND = "forgot"
+"""The kind of reset links that are sent by email. They also need the second factor."""
+
+CREATOR_KIND = "maker"
+"""The kind of the rows that name the operator who made a reset link. Nobody can open them."""
+
+EMAIL_RESET_TTL_S = 3600
+"""Time for which a reset link in an email is valid."""
+
+MAX_RESETS_PER_EMAIL = 3
+"""Maximum accounts with one address that get a reset link."""
+
+MAX_NAME_INPUT_LENGTH = 64
+"""Characters of a typed name that are read. A valid name has at most 32."""
+
+FREE_ACCOUNTS_PER_IP = 5
+"""Accounts that one address can create without a wait."""
+
+
+# One-time links
+
+
+async def create_one_time_link(
+    runtime: Runtime,
+    kind: str,
+    user_id: int | None = None,
+    *,
+    seconds: int = LINK_TTL_S,
+    creator_id: int = 0,
+) -> str:
+    """Create a link and return its URL. Older links of the same kind and user become invalid.
+
+    A claim link replaces all earlier ones. Its user is the operator who made it in the console.
+    For a reset link, that operator is `creator_id`.
+    """
+    code = secrets.token_urlsafe(24)
+    now = runtime.wall_ms()
+    link = OneTimeLink(
+        hash=_hash_code(code), kind=kind, user_id=user_id, expires_at_ms=now + seconds * 1000
+    )
+    known = await runtime.metadata.one_time_links(kind)
+    obsolete = [
+        other
+        for other in known
+        if kind == "claim" or other.user_id == user_id or other.expires_at_ms <= now
+    ]
+    save = [link]
+    if creator_id:
+        save.append(replace(link, hash=_creator_hash(link), kind=CREATOR_KIND, user_id=creator_id))
+        obsolete += [
+            other
+            for other in await runtime.metadata.one_time_links(CREATOR_KIND)
+            if other.expires_at_ms <= now
+        ]
+    await runtime.write(save, obsolete)
+    page = "reset" if kind == EMAIL_RESET_KIND else kind
+    return f"{runtime.settings.origin}/#{page}={code}"
+
+
+async def require_one_time_link(runtime: Runtime, code: str, *kinds: str) -> OneTimeLink:
+    """Return the link with `code`; raise 50020 if it is invalid or of another kind."""
+    link = await runtime.metadata.one_time_link(_hash_code(code))
+    if link is None or link.kind not in kinds or link.expires_at_ms <= runtime.wall_ms():
+        raise ApiError(INVALID_LINK)
+    return link
+
+
+async def emailed_reset_links(runtime: Runtime, user_id: int) -> list[OneTimeLink]:
+    """Return the reset links that were mailed to a person. A new address or password voids them."""
+    return [
+        link
+        for link in await runtime.metadata.one_time_links(EMAIL_RESET_KIND)
+        if link.user_id == user_id
+    ]
+
+
+async def password_reset_links(runtime: Runtime, user_id: int) -> list[OneTimeLink]:
+    """Return all links that set a person's password. A new password voids them."""
+    given = [
+        link for link in await runtime.metadata.one_time_links("reset") if link.user_id == user_id
+    ]
+    return given + await emailed_reset_links(runtime, user_id)
+
+
+async def links_created_by(runtime: Runtime, user_id: int) -> list[OneTimeLink]:
+    """Return the claim and reset links that a person made in the console, with their MAKER rows.
+
+    A thief can have made them, so each step that ends the person's other sessions voids them.
+    """
+    links = runtime.metadata.one_time_links
+    created = [
+        link for link in await links("claim") + await links(CREATOR_KIND) if link.user_id == user_id
+    ]
+    hashes = {link.hash for link in created}
+    return created + [link for link in await links("reset") if _creator_hash(link) in hashes]
+
+
+def _creator_hash(link: OneTimeLink) -> bytes:
+    return hashlib.sha256(CREATOR_KIND.encode() + link.hash).digest()
+
+
+def _hash_code(code: str) -> bytes:
+    return hashlib.sha256(code.encode()).digest()
+
+
+# Registration
+
+
+@operation("GET", "/auth/registration")
+async def get_registration(scope: PublicScope) -> RegistrationOptionsObject:
+    """Return who may create an account and how people log in, so that clients offer only that."""
+    runtime = scope.runtime
+    site = relying_party(runtime.settings.origin)
+    return RegistrationOptionsObject(
+        mode=runtime.settings.registration,
+        mail=runtime.email.is_enabled,
+        passkey_origin=None if site is None else site.origin,
+        providers=[
+            ProviderObject(
+                id=id,
+                name=provider.name,
+                mode=provider.new_accounts or runtime.settings.registration,
+            )
+            for id, provider in runtime.auth.sso_providers.items()
+        ],
+    )
+
+
+@operation("POST", "/auth/register")
+async def register(scope: PublicScope, body: RegisterForm) -> NewAccountObject:
+    """Create an account with an invite or claim link, or without one if registration is open."""
+    runtime = scope.runtime
+    code = body.invite or None
+    throttle_by_ip(scope)
+    link = await _require_claim_link(runtime, body.claim) if body.claim else None
+    await require_registration_allowed(
+        runtime, "open" if link else runtime.settings.registration, code
+    )
+    user = await new_user(runtime, body.username, body.global_name, password_problem(body.password))
+    entities: list[Entity] = [await make_credential(user.id, body.password)]
+    if link is not None:
+        entities.append(Account(user_id=user.id, operator=True, claim=link.hash))
+        entities.append(_claim_entry(runtime, user.id, link.user_id))
+    return await complete_registration(scope, user, entities, code, [] if link is None else [link])
+
+
+@operation("POST", "/auth/claim/check", rate=Rate(20, per=60))
+async def check_claim_link(scope: PublicScope, body: ClaimLinkForm) -> ClaimLinkStatusObject:
+    """Return whether the link for a new operator still works. The link is not used up."""
+    try:
+        await _require_claim_link(scope.runtime, body.claim)
+    except ApiError as error:
+        if error.error is not INVALID_LINK:
+            raise
+        return ClaimLinkStatusObject(valid=False)
+    return ClaimLinkStatusObject(valid=True)
+
+
+def _claim_entry(runtime: Runtime, user_id: int, creator_id: int | None) -> OperatorLogEntry:
+    """Return the entry of the operator log for a used claim link."""
+    creator = "the server or a command" if creator_id is None else f"<@{creator_id}>"
+    return OperatorLogEntry(
+        id=runtime.make_id(),
+        at_ms=runtime.wall_ms(),
+        uid=UNKNOWN_UID,
+        action="use_claim_link",
+        target_id=user_id,
+        person_id=creator_id or 0,
+        summary=f"Make <@{user_id}> an operator, with a link from {creator}",
+    )
+
+
+async def _require_claim_link(runtime: Runtime, code: str) -> OneTimeLink:
+    """Return a claim link. One from the console works only while its maker is an operator."""
+    link = await require_one_time_link(runtime, code, "claim")
+    if link.user_id is not None:
+        creator = await runtime.metadata.account(link.user_id)
+        if creator is None or not creator.operator or creator.disabled != ACTIVE:
+            raise ApiError(INVALID_LINK)
+    return link
+
+
+async def require_registration_allowed(runtime: Runtime, mode: str, invite: str | None) -> None:
+    """Refuse a new account that the mode of registration forbids, or whose invite is invalid."""
+    if mode == "closed" or (mode == "invite" and invite is None):
+        raise ApiError(REGISTRATION_CLOSED)
+    if invite is not None:
+        await validate_registration_invite(runtime, invite, needed=mode == "invite")
+
+
+async def new_user(
+    runtime: Runtime, username: str, global_name: object, other: FormProblem | None = None
+) -> User:
+    """Return a user who is not saved yet. Refuse an invalid name, and an `other` problem too."""
+    name = usernames.normalize_username(username[:MAX_NAME_INPUT_LENGTH])
+    problem = usernames.username_problem(name) or await _username_conflict(runtime, name)
+    problems = [item for item in (problem, other) if item is not None]
+    if problems:
+        raise invalid_form(*problems)
+    return User(
+        id=runtime.make_id(),
+        username=name,
+        global_name=_clean_display_name(global_name),
+        skeleton=usernames.skeleton(name),
+    )
+
+
+async def complete_registration(
+    scope: PublicScope,
+    user: User,
+    store_only: Sequence[Entity],
+    invite: str | None,
+    used: Sequence[OneTimeLink] = (),
+) -> NewAccountObject:
+    """Save a new account, accept its invite, and return its first token."""
+    runtime = scope.runtime
+    entities: list[Entity] = [user, *store_only]
+    if locale := negotiate_locale(accept_language(scope)):
+        data = msgspec.json.encode(UserSettingsPatch(locale=locale))
+        entities.append(UserSetting(user_id=user.id, kind=JSON_SETTINGS, data=data))
+    await save_account(runtime, entities, used)
+    if invite is not None:
+        # A ticket of single sign-on is spent by storing a link, and other links by deleting them.
+        spent = [row for row in store_only if isinstance(row, OneTimeLink)]
+        scope.rollback.append(partial(runtime.write, used, [user, *spent]))
+        who = Principal(kind="user", user_id=user.id)
+        await dispatch(runtime, OPERATIONS["accept_invite"], who, {"code": invite})
+        scope.rollback.clear()
+    notify_if_new_device(scope, user)
+    return NewAccountObject(token=await issue_token(runtime, user, scope))
+
+
+def throttle_by_ip(scope: PublicScope, action: str = "register") -> None:
+    """Refuse an address that creates too many accounts, or tries too many links or names."""
+    runtime, address = scope.runtime, request_info(scope, "address")
+    if not address:
+        return
+    key, now = (action, address), runtime.clock.now()
+    wait = runtime.counters.failures.retry_after(key, now)
+    if wait > 0:
+        raise rate_limited(round(wait, 3))
+    runtime.counters.failures.record_attempt(
+        key, max(1, int(FREE_ACCOUNTS_PER_IP * runtime.settings.scale)), now
+    )
+
+
+async def require_username_available(runtime: Runtime, name: str, except_id: int = 0) -> None:
+    """Refuse a name that another user than `except_id` has, or that looks like such a name."""
+    if await _username_conflict(runtime, name, except_id) is not None:
+        raise username_taken_error()
+
+
+async def _username_conflict(runtime: Runtime, name: str, except_id: int = 0) -> FormProblem | None:
+    metadata = runtime.metadata
+    for found in (
+        await metadata.user_by_name(name),
+        await metadata.user_by_skeleton(usernames.skeleton(name)),
+    ):
+        if found is not None and found.id != except_id:
+            return _USERNAME_TAKEN
+    return None
+
+
+async def save_account(
+    runtime: Runtime, entities: list[Entity], delete: Sequence[OneTimeLink] = ()
+) -> None:
+    """Save a new account. If two requests use one name or link, one of them is refused."""
+    user = entities[0]
+    assert isinstance(user, User)
+    try:
+        await runtime.save(entities, delete=delete)
+    except ConflictError as error:
+        if delete and await runtime.metadata.user_by_name(user.username) is None:
+            raise ApiError(INVALID_LINK) from error
+        raise username_taken_error() from error
+
+
+_USERNAME_TAKEN: FormProblem = (("username",), "USERNAME_ALREADY_TAKEN", "Username is unavailable.")
+
+
+def username_taken_error() -> ApiError:
+    """Return the refusal of a name that another user has."""
+    return invalid_form(_USERNAME_TAKEN)
+
+
+def _clean_display_name(text: object) -> str | None:
+    """Return a display name without spaces around it, or None if it is empty."""
+    return text.strip() or None if isinstance(text, str) else None
+
+
+# Passwords
+
+
+@operation("POST", "/auth/forgot")
+async def forgot_password(scope: PublicScope, body: ForgotPasswordForm) -> None:
+    """Send a reset link to the confirmed e-mail address of an account.
+
+    `login` is a username or an e-mail address. The answer and its delay are the same for unknown
+    ones. On a server without e-mail, the operator can create a reset link.
+    """
+    if not scope.runtime.email.is_enabled:
+        raise email_disabled_error("login")
+    throttle_by_ip(scope, "forgot")
+    scope.runtime.tasks.start(
+        _send_reset_emails(scope.runtime, body.login.strip(), accept_language(scope)),
+        name="forgot-mail",
+    )
+
+
+async def _send_reset_emails(runtime: Runtime, login: str, language: str) -> None:
+    """Send a reset link to each account with this name or address.
+
+    `language` is the Accept-Language header of the request.
+    """
+    metadata = runtime.metadata
+    if "@" in login:
+        rows = await metadata.find_email_addresses(hash_email_address(runtime, login))
+        users = await metadata.users([row.user_id for row in rows[:MAX_RESETS_PER_EMAIL]])
+    else:
+        user = await metadata.user_by_name(
+            usernames.normalize_username(login[:MAX_NAME_INPUT_LENGTH])
+        )
+        users = [] if user is None else [user]
+    for user in users:
+        account = await metadata.account(user.id)
+        to = await confirmed_address(runtime, user.id)
+        locked = account is not None and account.disabled not in (ACTIVE, DISABLED)
+        if (
+            to is None
+            or locked
+            or not acquire_email_quota(runtime, user.id, f"reset {user.id}", to)
+        ):
+            continue
+        link = await create_one_time_link(
+            runtime, EMAIL_RESET_KIND, user.id, seconds=EMAIL_RESET_TTL_S
+        )
+        texts = await texts_for(runtime, user.id, language)
+        await enqueue_account_email(
+            runtime, user, to, texts, texts.reset, link, hours=EMAIL_RESET_TTL_S // 3600
+        )
+
+
+@operation("POST", "/auth/reset")
+async def reset_password(scope: PublicScope, body: ResetPasswordForm) -> ResetObject:
+    """Set a new password with a reset link, and revoke all tokens of the account.
+
+    A link from an email also needs a code if the account has a second factor. Without the code, the
+    reply asks for it.
+    """
+    runtime = scope.runtime
+    throttle_by_ip(scope)
+    link = await require_one_time_link(runtime, body.token, "reset", EMAIL_RESET_KIND)
+    user_id = link.user_id or 0
+    (user,) = await runtime.metadata.users([user_id]) or (None,)
+    if user is None:
+        raise ApiError(INVALID_LINK)
+    await require_enabled(runtime, user_id, undelete=True)
+    given = None
+    if link.kind == EMAIL_RESET_KIND and await runtime.metadata.second_factor(user_id) is not None:
+        if not body.code:
+            return ResetObject(
+                user_id=str(user_id),
+                mfa=True,
+                totp=True,
+                backup=True,
+                sms=False,
+                webauthn=None,
+                ticket=body.token,
+            )
+        given = MfaCodeSubmission(body.code)
+    request = NewPassword(
+        link=link.hash, password_hash=await hash_password(body.password), code=given
+    )
+    attempt = None if given is None else await begin_attempt(scope, f"mfa {user_id}", user_id)
+    await dispatch(runtime, OPERATIONS["set_password"], SYSTEM, {"user_id": user.id}, request)
+    if attempt is not None:
+        attempt.succeed()
+    runtime.counters.failures.reset(("name", user.username, None))
+    await notify_password_changed(scope, user)
+    await reenable_account(runtime, user_id)
+    return ResetObject(token=await issue_token(runtime, user, scope))
+
+
+@operation(name="set_password", commits=True)
+async def set_password(scope: SystemUserScope, body: NewPassword) -> None:
+    """Use a reset link and store the new password. The aggregate's lock lets one request win."""
+    runtime, user_id = scope.runtime, int(scope.params["user_id"])
+    link = await runtime.metadata.one_time_link(body.link)
+    if link is None or link.user_id != user_id:
+        raise ApiError(INVALID_LINK)
+    if body.code is not None:
+        await consume_mfa_code(runtime, user_id, body.code)
+    tokens = await runtime.metadata.user_tokens(user_id)
+    credential = Credential(user_id=user_id, password_hash=body.password_hash)
+    store_only = [credential, *revocation_rows(runtime, tokens)]
+    granted = await runtime.metadata.list_authorizations(user_id)
+    links = await password_reset_links(runtime, user_id) + await links_created_by(runtime, user_id)
+    held, events = await hold_scheduled(runtime, user_id, {})
+    await runtime.commit(
+        scope.aggregate, [], [*links, *tokens, *granted], events, [*store_only, *held]
+    )

@@ -1,0 +1,297 @@
+"""Single sign-on by OpenID Connect: logging in, new accounts, and links to providers.
+
+A visit to a provider has two calls. The first one returns an address and a ticket, which the
+browser keeps. The second one needs this ticket, so nobody can finish a visit in another browser.
+Each ticket works once.
+"""
+
+import hmac
+import logging
+import re
+import secrets
+from unicodedata import normalize
+
+from msgspec import Struct, field
+
+from hearth.actions.users.auth import tickets
+from hearth.actions.users.auth.login import (
+    LoginAttempt,
+    begin_attempt,
+    complete_passwordless_login,
+    reauthenticate,
+)
+from hearth.actions.users.auth.login_methods import identity_object, require_other_login_method
+from hearth.actions.users.auth.registration import (
+    complete_registration,
+    new_user,
+    require_registration_allowed,
+    throttle_by_ip,
+)
+from hearth.actions.users.auth.security_emails import notify_login_method_added
+from hearth.core.errors import ROUTE_NOT_FOUND, ApiError, invalid_form
+from hearth.core.notifications.email.templates import truncate_line
+from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.ports.errors import ConflictError
+from hearth.core.rate_limits import Rate
+from hearth.core.users import usernames
+from hearth.core.users.auth.login_methods import (
+    IdentityObject,
+    MySsoStart,
+    ProofObject,
+    SsoCallbackForm,
+    SsoIdentity,
+    SsoLogin,
+    SsoLoginObject,
+    SsoRegister,
+    SsoSignupObject,
+    SsoStart,
+    SsoStarted,
+)
+from hearth.core.users.auth.models import NewAccountObject, PasswordForm
+from hearth.core.users.auth.ports import SsoAuthRequest, SsoProfile, SsoProvider, SsoProviderError
+from hearth.core.users.models import Credential
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import HumanScope, PublicScope, Scope, SystemUserScope
+
+logger = logging.getLogger(__name__)
+
+FLOW_TIMEOUT_S = 900
+"""Time for the log-in at a provider, and afterwards for the choice of a username."""
+
+LOGIN_PURPOSE, SIGNUP_PURPOSE = "sso login", "sso newcomer"
+"""The uses of tickets. Those of a session are `sso link` and `sso proof`."""
+
+
+class SsoFlowTicket(Struct, kw_only=True):
+    """The content of the ticket of a visit."""
+
+    provider: str
+    visit: SsoAuthRequest
+
+
+class SsoSignupTicket(Struct, kw_only=True):
+    """The content of a newcomer's ticket. `nonce` tells it from others of the same person."""
+
+    provider: str
+    issuer: str
+    subject: str
+    nonce: str = field(default_factory=secrets.token_urlsafe)
+
+
+def redirect_uri(origin: str, provider_id: str) -> str:
+    """Return the page of the client to which a provider sends people back.
+
+    Each provider has its own, so that none can pass off another's answer as its own.
+    """
+    return f"{origin}/login/sso/{provider_id}"
+
+
+# Logging in
+
+
+@operation("POST", "/auth/sso/start")
+async def start_sso_login(scope: PublicScope, body: SsoStart) -> SsoStarted:
+    """Begin a log-in at a provider."""
+    return await _begin_flow(scope.runtime, body.provider, LOGIN_PURPOSE)
+
+
+@operation("POST", "/auth/sso/finish")
+async def login_with_sso(scope: PublicScope, body: SsoLogin) -> SsoLoginObject:
+    """Finish a log-in at a provider. People without a linked account get a newcomer's ticket."""
+    runtime = scope.runtime
+    provider, profile, attempt = await _finish_flow(scope, LOGIN_PURPOSE, body)
+    identity = await runtime.metadata.identity(provider.issuer, profile.subject)
+    if identity is not None:
+        login = await complete_passwordless_login(scope, identity, attempt, undelete=body.undelete)
+        return SsoLoginObject(login=login)
+    attempt.succeed()
+    signup = SsoSignupTicket(
+        provider=body.provider, issuer=provider.issuer, subject=profile.subject
+    )
+    newcomer = SsoSignupObject(
+        ticket=tickets.issue(runtime, SIGNUP_PURPOSE, signup, FLOW_TIMEOUT_S),
+        mode=provider.new_accounts or runtime.settings.registration,
+        username=_suggest_username(profile),
+        global_name=truncate_line(profile.name, 32) or None,
+    )
+    return SsoLoginObject(newcomer=newcomer)
+
+
+@operation("POST", "/auth/sso/register")
+async def register_with_sso(scope: PublicScope, body: SsoRegister) -> NewAccountObject:
+    """Create an account without a password for a newcomer, as far as the operator allows it."""
+    runtime, invite = scope.runtime, body.invite or None
+    throttle_by_ip(scope)
+    signup = tickets.redeem(runtime, SIGNUP_PURPOSE, body.ticket, SsoSignupTicket)
+    provider = _require_provider(runtime, signup.provider)
+    # Of two calls at once, only one can store the identity, and this mark with it.
+    spent = await tickets.require_unspent(runtime, signup.nonce, FLOW_TIMEOUT_S)
+    if await runtime.metadata.identity(signup.issuer, signup.subject) is not None:
+        raise tickets.invalid_ticket_error()
+    await require_registration_allowed(
+        runtime, provider.new_accounts or runtime.settings.registration, invite
+    )
+    user = await new_user(runtime, body.username, body.global_name)
+    identity = SsoIdentity(
+        id=runtime.make_id(), user_id=user.id, issuer=signup.issuer, subject=signup.subject
+    )
+    no_password = Credential(user_id=user.id, password_hash="")
+    return await complete_registration(scope, user, [no_password, identity, spent], invite)
+
+
+def _suggest_username(profile: SsoProfile) -> str:
+    """Return a valid username like the one at the provider, or ""."""
+    candidate = normalize(
+        "NFKD", usernames.normalize_username(profile.username.partition("@")[0] or profile.name)
+    )
+    name = re.sub(r"[^a-z0-9._]", "", re.sub(r"[\s.-]+", ".", candidate))[:32]
+    return "" if usernames.username_problem(name) else name
+
+
+# A person's links
+
+
+@operation("POST", "/users/@me/sso/start", rate=Rate(20, per=60))
+async def start_my_sso(scope: HumanScope, body: MySsoStart) -> SsoStarted:
+    """Begin a visit to a provider: to link an account there, or to get a proof."""
+    purpose = tickets.session_purpose(scope, f"sso {body.purpose}")
+    if body.purpose == "proof":
+        return await _begin_flow(
+            scope.runtime, body.provider, purpose, max_age_s=tickets.PROOF_TTL_S
+        )
+    await reauthenticate(scope, body.password or None)
+    return await _begin_flow(scope.runtime, body.provider, purpose)
+
+
+@operation("POST", "/users/@me/proofs/sso")
+async def prove_with_sso(scope: HumanScope, body: SsoCallbackForm) -> ProofObject:
+    """Return a proof that this session can send wherever the current password is needed."""
+    provider, profile, attempt = await _finish_flow(
+        scope, tickets.session_purpose(scope, "sso proof"), body
+    )
+    identity = await scope.runtime.metadata.identity(provider.issuer, profile.subject)
+    if identity is None or identity.user_id != scope.caller.user_id:
+        message = "This is not the linked account. Log in to the linked one at the provider."
+        raise invalid_form((("provider",), "OTHER_IDENTITY", message))
+    attempt.succeed()
+    return tickets.issue_proof(scope)
+
+
+@operation("POST", "/users/@me/sso/identities")
+async def link_identity(scope: HumanScope, body: SsoCallbackForm) -> IdentityObject:
+    """Link the account with which the caller has logged in at a provider."""
+    runtime, caller_id = scope.runtime, scope.caller.user_id
+    provider, profile, attempt = await _finish_flow(
+        scope, tickets.session_purpose(scope, "sso link"), body
+    )
+    attempt.succeed()
+    identity = SsoIdentity(
+        id=runtime.make_id(), user_id=caller_id, issuer=provider.issuer, subject=profile.subject
+    )
+    link = LinkIdentityRequest(identity=identity, session=scope.caller.token)
+    await dispatch(runtime, OPERATIONS["save_identity"], SYSTEM, {"user_id": caller_id}, link)
+    await runtime.load_users([caller_id])
+    await notify_login_method_added(scope, runtime.user(caller_id))
+    return identity_object(runtime, identity)
+
+
+class LinkIdentityRequest(Struct, kw_only=True):
+    """An identity on its way to the user's aggregate, and the hash of the token that asked for
+    it.
+    """
+
+    identity: SsoIdentity
+    session: bytes
+
+
+@operation(name="save_identity", commits=True)
+async def save_identity(scope: SystemUserScope, body: LinkIdentityRequest) -> None:
+    """Store a link, unless its session ended while the provider was asked."""
+    runtime = scope.runtime
+    if await runtime.metadata.token(body.session) is None:
+        raise tickets.invalid_ticket_error()
+    try:
+        await runtime.write([body.identity])
+    except ConflictError:
+        message = "One of the two accounts is linked already. Unlink it first."
+        raise invalid_form((("provider",), "IDENTITY_LINKED", message)) from None
+
+
+@operation("DELETE", "/users/@me/sso/identities/{identity_id}", commits=True)
+async def unlink_identity(scope: HumanScope, identity_id: int, body: PasswordForm) -> None:
+    """Remove the link to an account at a provider, unless it is the caller's last way to log in."""
+    runtime, caller_id = scope.runtime, scope.caller.user_id
+    identities = [
+        identity
+        for identity in await runtime.metadata.identities(caller_id)
+        if identity.id == identity_id
+    ]
+    if not identities:
+        raise ApiError(ROUTE_NOT_FOUND)
+    await reauthenticate(scope, body.password)
+    await require_other_login_method(runtime, caller_id, identity_id)
+    await runtime.write([], identities)
+
+
+# Visits
+
+
+async def _begin_flow(
+    runtime: Runtime, provider_id: str, purpose: str, max_age_s: int | None = None
+) -> SsoStarted:
+    provider = _require_provider(runtime, provider_id)
+    request = SsoAuthRequest(
+        redirect_uri=redirect_uri(runtime.settings.origin, provider_id),
+        state=secrets.token_urlsafe(32),
+        nonce=secrets.token_urlsafe(32),
+        verifier=secrets.token_urlsafe(48),
+        began_s=int(runtime.clock.wall()),
+        max_age_s=max_age_s,
+    )
+    try:
+        url = await provider.login_url(request)
+    except SsoProviderError as error:
+        raise _provider_error(provider_id, error) from None
+    ticket = tickets.issue(
+        runtime, purpose, SsoFlowTicket(provider=provider_id, visit=request), FLOW_TIMEOUT_S
+    )
+    return SsoStarted(url=url, redirect_uri=request.redirect_uri, ticket=ticket)
+
+
+async def _finish_flow(
+    scope: Scope, purpose: str, body: SsoCallbackForm
+) -> tuple[SsoProvider, SsoProfile, LoginAttempt]:
+    """Return the person who came back from a visit, and the attempt that counts it."""
+    flow = tickets.redeem(scope.runtime, purpose, body.ticket, SsoFlowTicket)
+    provider = _require_provider(scope.runtime, flow.provider)
+    attempt = await begin_attempt(scope, f"sso {flow.visit.state}", None)
+    if (
+        body.provider != flow.provider
+        or not hmac.compare_digest(body.state.encode(), flow.visit.state.encode())
+        or (body.iss and body.iss.rstrip("/") != provider.issuer)
+    ):
+        raise tickets.invalid_ticket_error()
+    await tickets.require_unspent(scope.runtime, flow.visit.state, FLOW_TIMEOUT_S)
+    try:
+        profile = await provider.exchange_code(flow.visit, body.code)
+    except SsoProviderError as error:
+        raise _provider_error(flow.provider, error) from None
+    # Only now, so that strangers cannot fill the table.
+    await tickets.spend(scope.runtime, flow.visit.state, FLOW_TIMEOUT_S)
+    return provider, profile, attempt
+
+
+def _require_provider(runtime: Runtime, provider_id: str) -> SsoProvider:
+    provider = runtime.auth.sso_providers.get(provider_id)
+    if provider is None:
+        message = "This server has no such provider."
+        raise invalid_form((("provider",), "UNKNOWN_PROVIDER", message))
+    return provider
+
+
+def _provider_error(provider_id: str, error: SsoProviderError) -> ApiError:
+    """Log why a provider failed, and return a refusal. Only the operator learns the reason."""
+    logger.warning("single sign-on failed provider=%s reason=%s", provider_id, error)
+    message = "The provider did not confirm the log-in. Try again, or tell the operator."
+    return invalid_form((("provider",), "PROVIDER_FAILED", message))

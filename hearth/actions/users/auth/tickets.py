@@ -1,0 +1,98 @@
+"""Tickets: sealed values that a client keeps between two calls, so that no process has to."""
+
+import hashlib
+import secrets
+from typing import TypeVar
+
+import msgspec
+
+from hearth.core.encryption import NONCE_BYTES, seal_ticket, unseal_ticket
+from hearth.core.errors import UNAUTHORIZED, ApiError, invalid_form
+from hearth.core.users.auth.login_methods import ProofObject
+from hearth.core.users.auth.models import OneTimeLink
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import Scope
+
+PROOF_TTL_S = 300
+"""Time for which a proof stands for the password."""
+
+SPENT_LINK_KIND = "spent ticket"
+"""The kind of the rows that remember used tickets, in the table of links."""
+
+T = TypeVar("T")
+
+
+def issue(runtime: Runtime, purpose: str, value: object, seconds: int) -> str:
+    """Return a ticket with `value`, which opens for the same `purpose` only."""
+    payload = msgspec.msgpack.encode((int(runtime.clock.wall()) + seconds, value))
+    return seal_ticket(runtime.settings.key, purpose, payload, secrets.token_bytes(NONCE_BYTES))
+
+
+def read(runtime: Runtime, purpose: str, text: str, kind: type[T]) -> T | None:
+    """Return the value of a ticket, or None if the ticket is invalid or has expired."""
+    payload = unseal_ticket(runtime.settings.key, purpose, text)
+    if payload is None:
+        return None
+    expires_at, value = msgspec.msgpack.decode(payload)
+    return msgspec.convert(value, kind) if runtime.clock.wall() < expires_at else None
+
+
+def redeem(runtime: Runtime, purpose: str, text: str, kind: type[T]) -> T:
+    """Return the value of a ticket, or raise 50035."""
+    value = read(runtime, purpose, text, kind)
+    if value is None:
+        raise invalid_ticket_error()
+    return value
+
+
+async def require_unspent(runtime: Runtime, name: str, seconds: int) -> OneTimeLink:
+    """Return the row that marks a ticket as used, or raise 50035 if that row is stored.
+
+    `name` is a random part of the ticket's value, and `seconds` is its lifetime.
+    """
+    hash = hashlib.sha256(f"{SPENT_LINK_KIND} {name}".encode()).digest()
+    if await runtime.metadata.one_time_link(hash) is not None:
+        raise invalid_ticket_error()
+    expires_at = (
+        runtime.wall_ms() + 2 * seconds * 1000
+    )  # The row outlives the ticket: clocks differ.
+    return OneTimeLink(hash=hash, kind=SPENT_LINK_KIND, user_id=None, expires_at_ms=expires_at)
+
+
+async def spend(runtime: Runtime, name: str, seconds: int) -> None:
+    """Mark a ticket as used, or raise 50035 if it is. Forget the tickets that have expired."""
+    async with runtime.auth.ticket_lock:
+        marker, now = await require_unspent(runtime, name, seconds), runtime.wall_ms()
+        known = await runtime.metadata.one_time_links(SPENT_LINK_KIND)
+        await runtime.write([marker], [link for link in known if link.expires_at_ms < now])
+
+
+def invalid_ticket_error() -> ApiError:
+    """Return the refusal of a ticket."""
+    message = "The ticket has expired, was used, or belongs to another request. Begin again."
+    return invalid_form((("ticket",), "INVALID_TICKET", message))
+
+
+def session_purpose(scope: Scope, purpose: str) -> str:
+    """Return a `purpose` whose tickets only the caller's session can redeem."""
+    return f"{purpose} {scope.caller.user_id} {scope.caller.token.hex()}"
+
+
+async def require_active_session(scope: Scope) -> None:
+    """Raise 401 if the caller's session has ended while the call waited for the aggregate's lock.
+
+    The tickets of a session end with it. Otherwise a waiting call could undo a recovery.
+    """
+    if await scope.runtime.metadata.token(scope.caller.token) is None:
+        raise ApiError(UNAUTHORIZED)
+
+
+def issue_proof(scope: Scope) -> ProofObject:
+    """Return a proof for a caller who has just used a passkey or logged in at a provider."""
+    proof = issue(scope.runtime, session_purpose(scope, "proof"), True, PROOF_TTL_S)
+    return ProofObject(proof=proof, expires_in=PROOF_TTL_S)
+
+
+def is_valid_proof(scope: Scope, text: str) -> bool:
+    """Return whether a text is a valid proof of the caller's session."""
+    return read(scope.runtime, session_purpose(scope, "proof"), text, bool) is True

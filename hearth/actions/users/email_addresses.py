@@ -1,0 +1,197 @@
+"""A person's e-mail address: how it is set, confirmed and changed (discord-userdoccers, "Users").
+
+Only the person and the operator's commands see the address. Several accounts may share one, because
+a refusal would tell who else has an account here.
+"""
+
+import secrets
+
+from msgspec import UNSET, Struct, UnsetType
+from msgspec.structs import replace
+
+from hearth.actions.users.email_queue import (
+    acquire_email_quota,
+    enqueue_account_email,
+    hash_email_address,
+)
+from hearth.core.commits import Entity
+from hearth.core.encryption import seal, seal_ticket, unseal, unseal_ticket
+from hearth.core.errors import FEATURE_DISABLED, INVALID_LINK, ApiError, invalid_form
+from hearth.core.notifications.email.models import (
+    EmailAddress,
+    VerifiedEmailObject,
+    VerifyEmailForm,
+    email_address_problem,
+)
+from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.rate_limits import Rate
+from hearth.core.users.models import User
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.languages import accept_language, texts_for
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import HumanScope, PublicScope, Scope
+
+CONFIRMATION_TTL_HOURS = 24
+"""Hours for which the link in a confirmation email is valid."""
+
+CHANGE_NOTICE_TIMEOUT_HOURS = 72
+"""Hours for which Hearth tries to tell an address that it was replaced."""
+
+
+class EmailChange(Struct):
+    """A change of an address: what to store, and how the account looks then."""
+
+    save: list[Entity] = []
+    delete: list[Entity] = []
+    row: EmailAddress | None = None
+    old_address: str | None = None
+    """The confirmed address that is replaced."""
+
+
+def decrypt_address(runtime: Runtime, row: EmailAddress | None) -> str | None:
+    """Return an address as its owner wrote it."""
+    if row is None:
+        return None
+    payload = unseal(runtime.settings.key, f"mail address {row.user_id}", row.address)
+    return None if payload is None else payload.decode()
+
+
+async def confirmed_address(runtime: Runtime, user_id: int) -> str | None:
+    """Return the address to which a person gets email, if they have confirmed it."""
+    row = await runtime.metadata.get_email_address(user_id)
+    return None if row is None or row.verified_at_ms is None else decrypt_address(runtime, row)
+
+
+async def user_by_email(runtime: Runtime, address: str) -> User | None:
+    """Return the only user who has confirmed this address."""
+    rows = await runtime.metadata.find_email_addresses(hash_email_address(runtime, address.strip()))
+    users = await runtime.metadata.users([rows[0].user_id]) if len(rows) == 1 else []
+    return users[0] if users else None
+
+
+async def prepare_email_change(
+    runtime: Runtime, user_id: int, requested: str | UnsetType | None
+) -> EmailChange | None:
+    """Return the change to the address `requested`; None if nothing changes.
+
+    Clients send the address along with other changes. While email is off, it is ignored. Raises an
+    error at the field if the address is invalid.
+    """
+    if requested is UNSET or not runtime.email.is_enabled:
+        return None
+    before = await runtime.metadata.get_email_address(user_id)
+    old = decrypt_address(runtime, before)
+    text = (requested or "").strip() or None
+    if text == old:
+        return None
+    old_address = old if before is not None and before.verified_at_ms is not None else None
+    if text is None:
+        return EmailChange(delete=[] if before is None else [before], old_address=old_address)
+    problem = email_address_problem(text)
+    if problem is not None:
+        raise invalid_form(problem)
+    encrypted = seal(
+        runtime.settings.key, f"mail address {user_id}", text.encode(), secrets.token_bytes(16)
+    )
+    row = EmailAddress(user_id=user_id, address=encrypted, hash=hash_email_address(runtime, text))
+    return EmailChange(save=[row], row=row, old_address=old_address)
+
+
+async def notify_email_change(scope: Scope, user: User, change: EmailChange) -> None:
+    """Ask the new address for a confirmation, and tell the old one that it was replaced."""
+    if change.row is not None:
+        await send_confirmation(scope, user, change.row)
+    if change.old_address is not None:
+        runtime = scope.runtime
+        texts = await texts_for(runtime, user.id, accept_language(scope))
+        url, template = f"{runtime.settings.origin}/settings/account", texts.address_changed
+        await enqueue_account_email(
+            runtime,
+            user,
+            change.old_address,
+            texts,
+            template,
+            url,
+            hours=CHANGE_NOTICE_TIMEOUT_HOURS,
+        )
+
+
+async def send_confirmation(scope: Scope, user: User, row: EmailAddress) -> bool:
+    """Send the link that confirms an address. Return False if too many letters went there."""
+    runtime = scope.runtime
+    to = decrypt_address(runtime, row)
+    if to is None or not acquire_email_quota(runtime, row.user_id, "confirm", to):
+        return False
+    until = int(runtime.clock.wall()) + CONFIRMATION_TTL_HOURS * 3600
+    payload = f"{row.user_id} {until} {row.hash.hex()[:16]}".encode()
+    code = seal_ticket(runtime.settings.key, "verify", payload, secrets.token_bytes(16))
+    texts = await texts_for(runtime, user.id, accept_language(scope))
+    url = f"{runtime.settings.origin}/#verify={code}"
+    await enqueue_account_email(
+        runtime, user, to, texts, texts.confirm, url, hours=CONFIRMATION_TTL_HOURS
+    )
+    return True
+
+
+# Operations
+
+
+@operation("POST", "/auth/verify", rate=Rate(10, per=60))
+async def verify_email(scope: PublicScope, body: VerifyEmailForm) -> VerifiedEmailObject:
+    """Confirm an e-mail address with the link that was sent there.
+
+    The reply has no token: the link may have reached a stranger, if the address was mistyped.
+    """
+    payload = unseal_ticket(scope.runtime.settings.key, "verify", body.token)
+    if payload is None:
+        raise ApiError(INVALID_LINK)
+    user_id, until, hash_prefix = payload.decode().split()
+    if int(until) <= scope.runtime.clock.wall():
+        raise ApiError(INVALID_LINK)
+    params = {"user_id": int(user_id)}
+    await dispatch(
+        scope.runtime,
+        OPERATIONS["confirm_address"],
+        SYSTEM,
+        params,
+        EmailConfirmation(mark=hash_prefix),
+    )
+    return VerifiedEmailObject(user_id=user_id)
+
+
+@operation("POST", "/auth/verify/resend", rate=Rate(3, per=300))
+async def resend_verification(scope: HumanScope) -> None:
+    """Send the link that confirms the caller's e-mail address again."""
+    runtime, caller_id = scope.runtime, scope.caller.user_id
+    if not runtime.email.is_enabled:
+        raise email_disabled_error("email")
+    row = await runtime.metadata.get_email_address(caller_id)
+    if row is None:
+        raise invalid_form((("email",), "BASE_TYPE_REQUIRED", "This field is required"))
+    if row.verified_at_ms is None:
+        await runtime.load_users([caller_id])
+        await send_confirmation(scope, runtime.user(caller_id), row)
+
+
+class EmailConfirmation(Struct, kw_only=True):
+    """The beginning of the hash of the address that a link confirms."""
+
+    mark: str
+
+
+def mark_confirmed(
+    runtime: Runtime, row: EmailAddress | None, hash_prefix: str
+) -> EmailAddress | None:
+    """Return the confirmed address; None if it was confirmed before. Raise 50020 for another."""
+    if row is None or row.hash.hex()[:16] != hash_prefix:
+        raise ApiError(INVALID_LINK)
+    return (
+        None if row.verified_at_ms is not None else replace(row, verified_at_ms=runtime.wall_ms())
+    )
+
+
+def email_disabled_error(field: str) -> ApiError:
+    """Return the refusal of a request that needs e-mail, on a server without it."""
+    message = "This server sends no e-mail; ask the operator for `hearth admin user reset`."
+    leaf = {"code": "NOT_SUPPORTED_YET", "message": message}
+    return ApiError(FEATURE_DISABLED, {"errors": {field: {"_errors": [leaf]}}})

@@ -1,0 +1,152 @@
+"""The queue of letters about accounts. It survives restarts, and tries again for a while.
+
+Letters carry links that set passwords, so they are sealed until they are sent.
+"""
+
+import asyncio
+import logging
+import secrets
+
+import msgspec
+from msgspec.structs import replace
+
+from hearth.core.encryption import keyed_hash, seal, unseal
+from hearth.core.errors import ApiError
+from hearth.core.i18n.texts import AccountEmailTexts, Translations
+from hearth.core.notifications.email.models import QueuedEmail
+from hearth.core.notifications.email.ports import OutgoingEmail
+from hearth.core.notifications.email.templates import render_account_email
+from hearth.core.text.addresses import deliverable_email
+from hearth.core.users.models import User
+from hearth.runtime.runtime import Runtime
+
+logger = logging.getLogger(__name__)
+
+HOUR_S = 3600
+
+MAX_HOURLY_PER_ADDRESS = 5
+"""Maximum letters of one kind to one address within an hour."""
+
+MAX_HOURLY_PER_USER = 20
+"""Maximum letters for one account within an hour."""
+
+BATCH_SIZE = 20
+"""Letters that are read from the queue at a time."""
+
+INITIAL_RETRY_DELAY_S, MAX_RETRY_DELAY_S = 30, 900
+"""Delays before another attempt. Each attempt doubles the delay."""
+
+POLL_INTERVAL_S = 15.0
+"""Interval at which the queue is read if no new letter comes."""
+
+
+def hash_email_address(runtime: Runtime, address: str) -> bytes:
+    """Return the keyed hash that finds an address. Case and Punycode do not count."""
+    return keyed_hash(
+        runtime.settings.key, "mail address", deliverable_email(address).lower().encode()
+    )
+
+
+def acquire_email_quota(runtime: Runtime, user_id: int, kind: str, address: str) -> bool:
+    """Count a letter against the limits of its person and its address. Return whether it may go."""
+    sent, now, scale = runtime.counters.letters, runtime.clock.now(), runtime.settings.scale
+    key = kind, hash_email_address(runtime, address).hex()
+    return not (
+        sent.use(key, 1, max(1, int(MAX_HOURLY_PER_ADDRESS * scale)), now)
+        or sent.use(user_id, 1, max(1, int(MAX_HOURLY_PER_USER * scale)), now)
+    )
+
+
+async def enqueue_email(
+    runtime: Runtime, user_id: int, email: OutgoingEmail, *, hours: int
+) -> None:
+    """Put a letter into the queue. It is dropped if the mail server takes it in none of `hours`."""
+    id, now = runtime.make_id(), runtime.wall_ms()
+    payload = msgspec.json.encode(email)
+    row = QueuedEmail(
+        id=id,
+        user_id=user_id,
+        content=seal(runtime.settings.key, f"letter {id}", payload, secrets.token_bytes(16)),
+        due_at_ms=now,
+        expires_at_ms=now + hours * HOUR_S * 1000,
+    )
+    await runtime.write([row])
+    runtime.email.wakeup.set()
+
+
+async def enqueue_account_email(
+    runtime: Runtime,
+    user: User,
+    to: str,
+    texts: Translations,
+    template: AccountEmailTexts,
+    url: str,
+    *,
+    hours: int,
+    facts: str = "",
+) -> None:
+    """Write an email about a person's account, and put it into the queue. See `enqueue_email`."""
+    email = render_account_email(
+        to,
+        template,
+        url,
+        language=texts.language,
+        user=user.username,
+        server=runtime.email.name,
+        facts=facts,
+    )
+    await enqueue_email(runtime, user.id, email, hours=hours)
+
+
+async def run_email_queue(runtime: Runtime) -> None:
+    """Send letters until cancelled."""
+    waiting = runtime.email.wakeup
+    while True:
+        waiting.clear()
+        try:
+            await send_due_emails(runtime)
+        except ApiError as exc:  # The disk is full.
+            logger.warning("letters wait reason=%s", exc.error.text)
+        except Exception:
+            logger.exception("letters not sent")
+        try:
+            async with asyncio.timeout(POLL_INTERVAL_S):
+                await waiting.wait()
+        except TimeoutError:
+            continue
+
+
+async def send_due_emails(runtime: Runtime) -> int:
+    """Send the letters that are due; return how many the mail server took."""
+    accepted = 0
+    while rows := await runtime.metadata.list_due_emails(runtime.wall_ms(), BATCH_SIZE):
+        for row in rows:
+            accepted += await _send_email(runtime, row)
+    return accepted
+
+
+async def _send_email(runtime: Runtime, row: QueuedEmail) -> bool:
+    """Send one letter. Afterwards the letter is gone from the queue, or due later."""
+    mailer, done = runtime.email.mailer, runtime.email.sent_ids
+    if row.id in done:
+        await runtime.write([], [row])
+        done.discard(row.id)
+        return False
+    payload = unseal(runtime.settings.key, f"letter {row.id}", row.content)
+    if mailer is None or payload is None or row.expires_at_ms <= runtime.wall_ms():
+        logger.warning("letter expired id=%d tries=%d", row.id, row.tries)
+        await runtime.write([], [row])
+        return False
+    email = msgspec.json.decode(payload, type=OutgoingEmail)
+    sent = await mailer.send(replace(email, id=str(row.id)))
+    if sent.result == "later":
+        delay_s = max(
+            sent.wait_s, min(INITIAL_RETRY_DELAY_S * 2 ** min(row.tries, 10), MAX_RETRY_DELAY_S)
+        )
+        due = runtime.wall_ms() + int(delay_s * 1000)
+        await runtime.write([replace(row, due_at_ms=due, tries=row.tries + 1)])
+        return False
+    done.add(row.id)
+    await runtime.write([], [row])
+    done.discard(row.id)
+    return sent.result == "sent"

@@ -1,0 +1,34 @@
+"""Converts the images that browsers cannot edit: HEIC photos and animations."""
+
+from base64 import b64encode
+
+from hearth.actions.messages.files.assets import decode_image
+from hearth.core.errors import invalid_form
+from hearth.core.messages.files.image_conversion import ConvertedImage, ImageConversion
+from hearth.core.messages.files.image_processor import InvalidImageError
+from hearth.core.messages.files.images import IMAGE_MIME_TYPES
+from hearth.core.operations import operation
+from hearth.core.ports.errors import StorageFullError
+from hearth.core.rate_limits import Rate
+from hearth.runtime.scopes import HumanScope
+
+MAX_IMAGE_BYTES = 16 << 20
+"""Maximum size of the original. HEIC photos of 48 megapixels fit."""
+
+
+@operation("POST", "/images/convert", rate=Rate(20, per=60), body_bytes=MAX_IMAGE_BYTES * 3 // 2)
+async def convert_image(scope: HumanScope, body: ImageConversion) -> ConvertedImage:
+    """Crop and shrink an image or animation of up to 16 MiB. Nothing is stored."""
+    original = decode_image("image", body.image, MAX_IMAGE_BYTES)
+    try:
+        converted = await scope.runtime.images.convert(
+            original, body.format, body.size, max_bytes=body.max_bytes, crop=body.crop
+        )
+    except InvalidImageError as error:
+        code = "IMAGE_TOO_LARGE" if error.cause == "too large" else "IMAGE_DAMAGED"
+        raise invalid_form((("image",), code, str(error))) from None
+    except StorageFullError as error:
+        raise error.to_api_error() from error
+    return ConvertedImage(
+        image=f"data:{IMAGE_MIME_TYPES[body.format]};base64,{b64encode(converted).decode()}"
+    )

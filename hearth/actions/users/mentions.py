@@ -1,0 +1,174 @@
+"""The list of recent mentions (discord-userdoccers, "User", mentions).
+
+The list has only messages that the person can read now.
+"""
+
+from msgspec import Struct
+
+from hearth.actions.messages.render import get_messages, render_messages
+from hearth.core.errors import UNKNOWN_MESSAGE, ApiError
+from hearth.core.ids import MAX_ID, first_id
+from hearth.core.messages.mentions import Mention
+from hearth.core.messages.models import Message, MessageObject
+from hearth.core.operations import OPERATIONS, operation
+from hearth.core.permissions import P
+from hearth.core.rate_limits import Rate
+from hearth.core.users.events import RecentMentionDelete
+from hearth.core.users.settings import DismissedMention, RecentMentionsQuery
+from hearth.core.visibility import message_access, visible_channels
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import ChannelScope, HumanScope, MessageScope
+
+DAY_MS = 86_400_000
+RECENT_DAYS = 7
+"""Days that the list goes back."""
+
+BADGE_DAYS = 30
+"""Days for which mentions of everyone and of roles count for a badge.
+
+Without this limit, channels that somebody never opens would keep their mentions forever. Mentions
+of the person and in DMs count until they are read.
+"""
+
+PAGE_SIZE = 100
+MAX_PAGES = 10
+"""Maximum pages of mentions that one request reads to find readable ones."""
+
+
+class MentionLookup(Struct):
+    """The requested messages of a channel, and whether mentions of roles and everyone count."""
+
+    message_ids: list[int]
+    roles: bool
+    everyone: bool
+
+
+class MentionedMessage(Struct):
+    """A message that mentions the caller."""
+
+    id: int
+    message: MessageObject
+
+
+@operation("GET", "/users/@me/mentions", rate=Rate(10, per=10))
+async def list_recent_mentions(
+    scope: HumanScope, query: RecentMentionsQuery
+) -> list[MessageObject]:
+    """Return recent messages that mention the caller, a role of the caller or everyone."""
+    found: list[MentionedMessage] = []
+    before = MAX_ID if query.before is None else query.before
+    for _ in range(MAX_PAGES):
+        rows = await _load_mentions(scope, query, before)
+        found += await _render_mentions(scope, query, rows)
+        if len(rows) < PAGE_SIZE or len(found) >= query.limit:
+            break
+        before = rows[-1].message_id
+    return [mention.message for mention in found[: query.limit]]
+
+
+@operation("DELETE", "/users/@me/mentions/{message_id}", rate=Rate(20, per=10), commits=True)
+async def delete_recent_mention(scope: HumanScope, message_id: int) -> None:
+    """Remove a message from the list of recent mentions."""
+    caller_id = scope.caller.user_id
+    before = min(message_id + 1, MAX_ID)
+    rows = await _load_mentions(scope, RecentMentionsQuery(), before, after=message_id - 1)
+    if not rows:
+        raise ApiError(UNKNOWN_MESSAGE)
+    dismissed = DismissedMention(user_id=caller_id, message_id=message_id)
+    await scope.runtime.commit(
+        scope.aggregate,
+        [],
+        [],
+        [RecentMentionDelete(caller_id, message_id)],
+        store_only=[dismissed],
+    )
+
+
+async def _load_mentions(
+    scope: HumanScope, query: RecentMentionsQuery, before: int, *, after: int = 0
+) -> list[Mention]:
+    """Return a page of mentions between two IDs, in channels that the caller sees."""
+    runtime, caller_id = scope.runtime, scope.caller.user_id
+    targets, channel_ids = {caller_id}, list[int]()
+    guild_ids = await runtime.metadata.user_guild_ids(caller_id)
+    if query.guild_id is None:
+        channel_ids += await runtime.metadata.dm_channel_ids(caller_id)
+    else:
+        guild_ids = [guild_id for guild_id in guild_ids if guild_id == query.guild_id]
+    for guild_id in guild_ids:
+        aggregate = await runtime.load_aggregate(guild_id)
+        member = None if aggregate.snapshot is None else aggregate.snapshot.members.get(caller_id)
+        if member is None or aggregate.visibility is None:
+            continue
+        seen = visible_channels(aggregate.visibility, member.roles, caller_id)
+        channel_ids += aggregate.visibility.ids(
+            message_access(aggregate.visibility, member.roles, caller_id, seen)
+        )
+        if query.roles:
+            targets.update(member.roles)
+        if query.everyone:
+            targets.add(guild_id)
+    # `show_mentions` checks the access to each thread.
+    joined = await runtime.metadata.thread_memberships(caller_id)
+    channel_ids += [each.thread_id for each in joined if each.guild_id in guild_ids]
+    oldest = first_id(runtime.wall_ms() - RECENT_DAYS * DAY_MS)
+    return await runtime.metadata.recent_mentions(
+        caller_id, targets, channel_ids, PAGE_SIZE, before=before, after=max(oldest - 1, after)
+    )
+
+
+async def _render_mentions(
+    scope: HumanScope, query: RecentMentionsQuery, rows: list[Mention]
+) -> list[MentionedMessage]:
+    """Return the readable messages of these mentions, newest first."""
+    requested: dict[int, MentionLookup] = {}
+    for row in rows:
+        lookup = requested.setdefault(
+            row.channel_id, MentionLookup([], query.roles, query.everyone)
+        )
+        lookup.message_ids.append(row.message_id)
+    rendered: list[MentionedMessage] = []
+    for channel_id, lookup in requested.items():
+        try:
+            params = {"channel_id": channel_id}
+            response = await dispatch(
+                scope.runtime, OPERATIONS["show_mentions"], scope.caller, params, lookup
+            )
+        except ApiError as exc:
+            if exc.error.status == 429:
+                raise
+            continue  # The caller cannot read this channel any more.
+        rendered += response.value
+    return sorted(rendered, key=lambda mention: mention.id, reverse=True)
+
+
+@operation(name="show_mentions", needs=P.READ_MESSAGE_HISTORY, rate=Rate(200, per=10))
+async def show_mentions(scope: MessageScope, body: MentionLookup) -> list[MentionedMessage]:
+    """Return the messages that exist and still mention the caller."""
+    found = [
+        stored
+        for stored in get_messages(scope, body.message_ids)
+        if _mentions_caller(scope, body, stored)
+    ]
+    rendered = await render_messages(scope, found)
+    return [
+        MentionedMessage(stored.id, message)
+        for stored, message in zip(found, rendered, strict=True)
+    ]
+
+
+def _mentions_caller(scope: ChannelScope, requested: MentionLookup, message: Message) -> bool:
+    if scope.caller.user_id in message.mentions or (
+        requested.everyone and message.mention_everyone
+    ):
+        return True
+    roles = () if scope.member is None else scope.member.roles
+    return requested.roles and not set(roles).isdisjoint(message.mention_roles)
+
+
+async def trim_mentions(runtime: Runtime) -> int:
+    """Delete mentions that neither the list nor a badge shows; return their number."""
+    now = runtime.wall_ms()
+    recent = first_id(now - RECENT_DAYS * DAY_MS)
+    return await runtime.metadata.trim_mentions(recent, first_id(now - BADGE_DAYS * DAY_MS))

@@ -1,0 +1,193 @@
+"""Read markers, and the mention badges that depend on them (discord-userdoccers, "Read states")."""
+
+from collections.abc import Iterable
+
+from hearth.actions.messages.consumers.unread import catch_up
+from hearth.actions.users.settings import DM_GUILD_ID
+from hearth.core.errors import USERS_ONLY, ApiError
+from hearth.core.guilds.models import Snapshot
+from hearth.core.messages.events import MessageAck
+from hearth.core.operations import OPERATIONS, Principal, operation
+from hearth.core.rate_limits import Rate
+from hearth.core.serialization import timestamp
+from hearth.core.users.events import ChannelPinsAck
+from hearth.core.users.settings import (
+    AckObject,
+    AckPut,
+    BulkAckPut,
+    MentionCountObject,
+    NotificationSettings,
+    PinAck,
+    ReadStateObject,
+    UserState,
+)
+from hearth.runtime.aggregate import Aggregate
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import GuildScope, HumanScope, MessageScope
+
+
+@operation("POST", "/channels/{channel_id}/messages/{message_id}/ack", rate=Rate(60, per=10))
+async def ack_message(scope: MessageScope, message_id: int, body: AckPut) -> AckObject:
+    """Mark a channel as read up to a message.
+
+    With `manual`, later messages are unread again. Without a `mention_count`, the server counts the
+    mentions in them.
+    """
+    _require_human(scope.caller)
+    ack = MessageAck(scope.caller.user_id, scope.channel.id, message_id, scope.runtime.wall_ms())
+    ack.last_viewed, ack.flags = body.last_viewed, body.flags
+    if body.manual:
+        ack.manual, ack.mention_count = True, body.mention_count
+        if ack.mention_count is None:
+            ack.mention_count = await _mentions_after(scope, message_id)
+    scope.runtime.acknowledge(ack)
+    return AckObject()
+
+
+async def _mentions_after(scope: MessageScope, message_id: int) -> int:
+    """Mark a channel as read up to a message; return the mentions of the caller after it."""
+    scope.runtime.read_states.set(scope.caller.user_id, scope.channel.id, message_id, rewind=True)
+    return await _unread_mentions(scope)
+
+
+@operation("GET", "/channels/{channel_id}/messages/mention-count", rate=Rate(20, per=10))
+async def get_mention_count(scope: MessageScope) -> MentionCountObject:
+    """Return the number of unread messages in a channel that mention the caller."""
+    _require_human(scope.caller)
+    return MentionCountObject(mention_count=await _unread_mentions(scope))
+
+
+async def _unread_mentions(scope: MessageScope) -> int:
+    runtime, caller_id, channel_id = scope.runtime, scope.caller.user_id, scope.channel.id
+    user_state = await load_user_state(runtime, caller_id)
+    dm_ids = () if scope.snapshot.guild else (channel_id,)
+    counts = await build_read_states(runtime, caller_id, user_state, (scope.aggregate,), dm_ids)
+    return next((count.mention_count for count in counts if count.id == str(channel_id)), 0)
+
+
+@operation("DELETE", "/channels/{channel_id}/messages/ack", rate=Rate(20, per=10))
+async def delete_ack(scope: MessageScope) -> None:
+    """Delete the caller's read marker of a channel."""
+    _require_human(scope.caller)
+    await scope.runtime.delete_read_state(scope.caller.user_id, scope.channel.id)
+
+
+@operation("POST", "/channels/{channel_id}/pins/ack", rate=Rate(20, per=10))
+async def ack_pins(scope: MessageScope) -> None:
+    """Mark all pins of a channel as seen."""
+    _require_human(scope.caller)
+    runtime, caller_id = scope.runtime, scope.caller.user_id
+    at_ms = runtime.log.last_pin_ms(scope.channel.id) or 0
+    await runtime.write([PinAck(user_id=caller_id, channel_id=scope.channel.id, at_ms=at_ms)])
+    event = ChannelPinsAck(caller_id, scope.channel.id, at_ms, runtime.wall_ms())
+    runtime.publish(runtime.user_aggregate(caller_id), events=[event])
+
+
+@operation("POST", "/guilds/{guild_id}/ack", rate=Rate(10, per=10), status=204)
+async def ack_guild(scope: GuildScope) -> None:
+    """Mark all visible channels of a guild and the joined threads as read."""
+    _require_human(scope.caller)
+    runtime, caller_id = scope.runtime, scope.caller.user_id
+    user_state = await load_user_state(runtime, caller_id)
+    read = {state.channel_id: state.last_message_id for state in user_state.read_states}
+    joined = [thread.channel for thread in scope.snapshot.joined_threads(caller_id)]
+    for channel in [*scope.snapshot.channels.values(), *joined]:
+        last = scope.aggregate.last_id(channel.id)
+        unread = last is not None and last > read.get(channel.id, 0)
+        if last is not None and unread and scope.has_message_access(channel):
+            runtime.acknowledge(MessageAck(caller_id, channel.id, last, runtime.wall_ms()))
+
+
+@operation("POST", "/read-states/ack-bulk", rate=Rate(20, per=10), status=204)
+async def ack_bulk(scope: HumanScope, body: BulkAckPut) -> None:
+    """Mark several channels as read. Channels that the caller cannot see are skipped."""
+    for state in body.read_states:
+        if state.read_state_type:
+            continue  # Other types are for features that Hearth does not have.
+        params = {"channel_id": state.channel_id, "message_id": state.message_id}
+        try:
+            await dispatch(scope.runtime, OPERATIONS["ack_message"], scope.caller, params, AckPut())
+        except ApiError as exc:
+            if exc.error.status == 429:
+                raise
+
+
+def _require_human(who: Principal) -> None:
+    if who.kind != "user":
+        raise ApiError(USERS_ONLY)
+
+
+async def load_user_state(runtime: Runtime, user_id: int) -> UserState:
+    """Return a person's settings and read markers, including those not saved yet."""
+    if runtime.read_states.has_unwritten(user_id):
+        await runtime.read_states.flush()
+    return await runtime.metadata.user_state(user_id)
+
+
+async def build_read_states(
+    runtime: Runtime,
+    user_id: int,
+    user_state: UserState,
+    aggregates: Iterable[Aggregate],
+    dm_ids: Iterable[int],
+) -> list[ReadStateObject]:
+    """Return a person's read markers, and the mentions after each of them.
+
+    Mentions of the person always count. Mentions of everyone and of roles, and messages of private
+    channels, count unless the person muted or suppressed them. An expired mute does not count. The
+    result can have channels that the person no longer sees: the caller must remove them.
+    """
+    now = runtime.wall_ms()
+    settings = {setting.guild_id: setting for setting in user_state.notification_settings}
+    dm_settings = settings.get(DM_GUILD_ID)
+    muted = _muted_channel_ids(dm_settings, now)
+    targets = {user_id}
+    if dm_settings is None or not dm_settings.is_muted_at(now):
+        targets |= {*dm_ids} - muted
+    for aggregate in aggregates:
+        snapshot = aggregate.snapshot
+        member = None if snapshot is None else snapshot.members.get(user_id)
+        if snapshot is None or member is None:
+            continue
+        guild_settings = settings.get(aggregate.id)
+        if guild_settings is None:
+            targets.update((aggregate.id, *member.roles))
+        elif not guild_settings.is_muted_at(now):
+            if not guild_settings.suppress_everyone:
+                targets.add(aggregate.id)
+            if not guild_settings.suppress_roles:
+                targets.update(member.roles)
+            muted |= _with_children(snapshot, _muted_channel_ids(guild_settings, now))
+    read = {state.channel_id: state.last_message_id for state in user_state.read_states}
+    await catch_up(runtime)
+    counts = await runtime.metadata.mention_counts(user_id, targets, muted)
+    pins = {ack.channel_id: ack.at_ms for ack in user_state.pin_acks}
+    return [
+        ReadStateObject(
+            id=str(channel_id),
+            last_message_id=str(read.get(channel_id, 0)),
+            mention_count=counts.get(channel_id, 0),
+            last_pin_timestamp=timestamp(pins.get(channel_id, 0)),
+        )
+        for channel_id in sorted(read.keys() | counts.keys() | pins.keys())
+    ]
+
+
+def _muted_channel_ids(settings: NotificationSettings | None, now: int) -> set[int]:
+    if settings is None:
+        return set()
+    return {override.channel_id for override in settings.overrides if override.is_muted_at(now)}
+
+
+def _with_children(snapshot: Snapshot, muted: set[int]) -> set[int]:
+    """Return the channels, the channels in these categories, and the threads of all of them."""
+    if not muted:
+        return muted
+    channels = snapshot.channels
+    found = set(muted)
+    for channel in (*channels.values(), *(thread.channel for thread in snapshot.threads.values())):
+        parent = channels.get(channel.parent_id or 0)
+        if parent is not None and not muted.isdisjoint((parent.id, parent.parent_id)):
+            found.add(channel.id)
+    return found

@@ -1,0 +1,210 @@
+"""Changes of voice states by the server itself: connecting, disconnecting and restarts."""
+
+import hmac
+
+from msgspec import Struct
+from msgspec.structs import replace
+
+from hearth.actions.voice.states import move_to_channel
+from hearth.core.errors import (
+    INVALID_TOKEN,
+    UNAUTHORIZED,
+    UNKNOWN_CHANNEL,
+    UNKNOWN_VOICE_STATE,
+    ApiError,
+)
+from hearth.core.guilds.models import Snapshot
+from hearth.core.operations import Principal, operation
+from hearth.core.permissions import P, resolve_permissions
+from hearth.core.voice.models import SavedVoiceStates, VoiceState
+from hearth.core.voice.permissions import can_stay
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import Params, Scope
+from hearth.runtime.voice import VoiceStateChange, apply_voice_changes, issue_voice_token
+
+
+class SystemAggregateScope(Scope):
+    """A call by the server itself, in the guild or private channel `home_id`."""
+
+    __slots__ = ("snapshot",)
+
+    has_snapshot = True
+    snapshot: Snapshot
+
+    @classmethod
+    async def locate(cls, runtime: Runtime, caller: Principal, params: Params) -> int:
+        return int(params["home_id"])
+
+    def authorize(self) -> None:
+        if self.caller.kind != "system":
+            raise ApiError(UNAUTHORIZED)
+        if self.aggregate.snapshot is None:
+            raise ApiError(UNKNOWN_CHANNEL)
+        self.snapshot = self.aggregate.snapshot
+
+
+def _current_state(scope: SystemAggregateScope) -> VoiceState | None:
+    """Return the voice state of `user_id`, unless its room has left the `node` that calls."""
+    state = scope.snapshot.voice_states.get(int(scope.params["user_id"]))
+    return state if state and scope.params.get("node", state.node) == state.node else None
+
+
+class VoiceToken(Struct, frozen=True):
+    """The credentials of a voice connection."""
+
+    user_id: int
+    session_id: str
+    token: str
+
+
+@operation(name="enter_voice", commits=True)
+async def enter_voice(scope: SystemAggregateScope, body: VoiceToken) -> int:
+    """Accept a voice token, and return the channel.
+
+    A token is valid once, for a minute, and only while the user may stay in the channel.
+    """
+    state = scope.snapshot.voice_states.get(body.user_id)
+    ticket = scope.aggregate.tickets.get(body.user_id)
+    if state is None or ticket is None or state.session_id != body.session_id:
+        raise ApiError(UNKNOWN_VOICE_STATE)
+    matches = hmac.compare_digest(ticket.token.encode(), body.token.encode())
+    if not matches or ticket.used or scope.runtime.clock.now() >= ticket.expires_at:
+        raise ApiError(INVALID_TOKEN)
+    issued_for = (ticket.session_id, ticket.channel_id)
+    if issued_for != (state.session_id, state.channel_id):
+        raise ApiError(INVALID_TOKEN)
+    if not can_stay(scope.snapshot, state, scope.runtime.wall_ms()):
+        raise ApiError(UNKNOWN_VOICE_STATE)
+    ticket.used = True
+    return state.channel_id
+
+
+@operation(name="leave_voice", commits=True)
+async def leave_voice(scope: SystemAggregateScope) -> None:
+    """Disconnect `user_id` from voice if the named session or connection is still current.
+
+    `session` is a gateway session, `session_id` a voice connection.
+    """
+    state = _current_state(scope)
+    if state is not None and (
+        state.session == scope.params.get("session")
+        or state.session_id == scope.params.get("session_id")
+    ):
+        apply_voice_changes(scope.runtime, scope.aggregate, [(state, None)])
+
+
+@operation(name="move_to_afk", commits=True)
+async def move_to_afk(scope: SystemAggregateScope) -> None:
+    """Move `user_id`, who is idle, to the guild's AFK channel."""
+    guild = scope.snapshot.guild
+    state = _current_state(scope)
+    if guild is None or state is None or guild.afk_channel_id in (None, state.channel_id):
+        return
+    user = scope.runtime.aggregates.get(state.user_id)
+    if state.node and user is not None and not all(state.put.afk for state in user.presences):
+        return  # The room's node knows only its own sessions.
+    channel = scope.snapshot.channels.get(guild.afk_channel_id or 0)
+    member = scope.snapshot.members.get(state.user_id)
+    if channel is None or member is None:
+        return
+    if (
+        not resolve_permissions(scope.snapshot, member, channel, scope.runtime.wall_ms())
+        & P.VIEW_CHANNEL
+    ):
+        return
+    move_to_channel(scope.runtime, scope.aggregate, state, channel)
+
+
+@operation(name="set_streaming", commits=True)
+async def set_streaming(scope: SystemAggregateScope) -> None:
+    """Note whether `user_id` shares a screen by the connection `session_id`."""
+    state = _current_state(scope)
+    on = bool(scope.params["on"])
+    if state is None or state.session_id != scope.params["session_id"] or state.self_stream == on:
+        return
+    apply_voice_changes(scope.runtime, scope.aggregate, [(state, replace(state, self_stream=on))])
+
+
+@operation(name="readmit_voice", commits=True)
+async def readmit_voice(scope: SystemAggregateScope) -> None:
+    """Let `user_id` reconnect after the connection `session_id` has crashed."""
+    state = _current_state(scope)
+    if state is None or state.session_id != scope.params["session_id"]:
+        return
+    if state.self_stream:
+        apply_voice_changes(
+            scope.runtime, scope.aggregate, [(state, replace(state, self_stream=False))]
+        )
+    scope.publish(issue_voice_token(scope.runtime, scope.aggregate, state))
+
+
+@operation(name="pass_voice", commits=True)
+async def pass_voice(scope: SystemAggregateScope) -> None:
+    """Give the call of `user_id` from a lost gateway `session` to its `successor`.
+
+    The voice connection goes on if it still works. Otherwise, the bot connects with the new token.
+    """
+    state = _current_state(scope)
+    if state is None or state.session != scope.params["session"]:
+        return
+    session, endpoint = str(scope.params["successor"]), str(scope.params["endpoint"])
+    after = replace(state, session=session, endpoint=endpoint)
+    token = issue_voice_token(scope.runtime, scope.aggregate, after)
+    if token:
+        scope.aggregate.tickets[state.user_id].unsolicited = True
+    apply_voice_changes(scope.runtime, scope.aggregate, [(state, after)], token)
+
+
+class RestoreVoiceRequest(Struct):
+    """The saved voice states of an aggregate, and the users whose gateway sessions were saved
+    too.
+    """
+
+    kept: SavedVoiceStates
+    user_ids: list[int]
+
+
+@operation(name="restore_voice", commits=True)
+async def restore_voice(scope: SystemAggregateScope, body: RestoreVoiceRequest) -> None:
+    """Restore voice states after a restart.
+
+    People whose gateway session still exists stay in voice, and are told where to connect. The
+    others leave.
+    """
+    runtime, aggregate, saved = scope.runtime, scope.aggregate, body.kept
+    states = [state for state in saved.states if state.user_id not in scope.snapshot.voice_states]
+    runtime.publish(aggregate, [*states, *saved.channels, *saved.stages, *saved.calls])
+    snapshot = aggregate.snapshot
+    assert snapshot is not None
+    remaining = {
+        state.user_id
+        for state in states
+        if state.user_id in body.user_ids and can_stay(snapshot, state, runtime.wall_ms())
+    }
+    gone: list[VoiceStateChange] = [
+        (state, None) for state in states if state.user_id not in remaining
+    ]
+    if gone:
+        apply_voice_changes(runtime, aggregate, gone)
+    staying = [state for state in states if state.user_id in remaining]
+    runtime.publish(
+        aggregate,
+        events=[
+            event for state in staying for event in issue_voice_token(runtime, aggregate, state)
+        ],
+    )
+
+
+def collect_voice_states(runtime: Runtime) -> list[SavedVoiceStates]:
+    """Return the voice states to save before a restart."""
+    return [
+        SavedVoiceStates(
+            home_id=aggregate.id,
+            states=list(aggregate.snapshot.voice_states.values()),
+            channels=list(aggregate.snapshot.voice_channels.values()),
+            stages=list(aggregate.snapshot.stages.values()),
+            calls=list(aggregate.snapshot.calls.values()),
+        )
+        for aggregate in runtime.aggregates.values()
+        if aggregate.snapshot is not None and aggregate.snapshot.voice_states
+    ]

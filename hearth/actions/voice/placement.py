@@ -1,0 +1,125 @@
+"""Rooms in a cluster: the owner hears the nodes that carry voice, and moves rooms between them."""
+
+from msgspec.structs import replace
+
+from hearth.actions.voice.calls import RingingUsers, end_ringing_later
+from hearth.actions.voice.participants import SystemAggregateScope
+from hearth.core.commits import Entity
+from hearth.core.errors import UNAUTHORIZED, ApiError
+from hearth.core.operations import Principal, operation
+from hearth.core.voice.events import VoiceStateUpdate
+from hearth.core.voice.models import SavedVoiceStates, VoiceState
+from hearth.core.voice.permissions import can_stay
+from hearth.core.voice.placement import VoiceNode, VoiceNodeRegistry
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import Params, Scope
+from hearth.runtime.voice import apply_voice_changes, issue_voice_token
+
+
+class NodeScope(Scope):
+    """A call by a node of the cluster. It has no aggregate."""
+
+    @classmethod
+    async def locate(cls, runtime: Runtime, caller: Principal, params: Params) -> int:
+        return 0
+
+    def authorize(self) -> None:
+        if self.caller.kind != "system":
+            raise ApiError(UNAUTHORIZED)
+
+
+def _require_registry(scope: Scope) -> VoiceNodeRegistry:
+    if scope.runtime.voice.nodes is None:
+        raise ApiError(UNAUTHORIZED)
+    return scope.runtime.voice.nodes
+
+
+@operation(name="hear_voice_node")
+async def hear_voice_node(scope: NodeScope, body: VoiceNode) -> bool:
+    """Note the heartbeat of a node with voice. Return whether another node can take its rooms."""
+    nodes = _require_registry(scope)
+    nodes.record_heartbeat(body)
+    return any(entry.id != body.id for entry in nodes.live_nodes())
+
+
+@operation(name="find_voice_node")
+async def find_voice_node(scope: NodeScope) -> VoiceNode | None:
+    """Return the node that carries the voice connection `session_id` of the aggregate `home_id`."""
+    aggregate = scope.runtime.aggregates.get(int(scope.params["home_id"]))
+    for state in (
+        aggregate.snapshot.voice_states.values() if aggregate and aggregate.snapshot else ()
+    ):
+        if state.session_id == scope.params["session_id"]:
+            return _require_registry(scope).node(state.node)
+    return None
+
+
+@operation(name="place_rooms", commits=True)
+async def place_rooms(scope: SystemAggregateScope) -> None:
+    """Move the rooms of an aggregate to the nodes where they belong.
+
+    Their people get new tokens.
+    """
+    rooms: dict[int, list[VoiceState]] = {}
+    for state in scope.snapshot.voice_states.values():
+        rooms.setdefault(state.channel_id, []).append(state)
+    for channel_id, states in rooms.items():
+        node = _require_registry(scope).place_room(scope.snapshot, channel_id)
+        if moving := [entry for entry in states if entry.node != node]:
+            _move_to_node(scope, moving, node)
+
+
+def _move_to_node(scope: SystemAggregateScope, states: list[VoiceState], node: str) -> None:
+    runtime, aggregate = scope.runtime, scope.aggregate
+    if streaming := [
+        (entry, replace(entry, self_stream=False)) for entry in states if entry.self_stream
+    ]:
+        apply_voice_changes(runtime, aggregate, streaming)
+    moved = [replace(entry, node=node, self_stream=False) for entry in states]
+    runtime.publish(
+        aggregate,
+        moved,
+        events=[event for entry in moved for event in issue_voice_token(runtime, aggregate, entry)],
+    )
+
+
+@operation(name="adopt_voice", commits=True)
+async def adopt_voice(scope: SystemAggregateScope, body: SavedVoiceStates) -> None:
+    """Continue the voice states of the owner before this one.
+
+    In a cluster, their people stay connected. On one machine, the rooms have ended with that owner,
+    so people get new tokens.
+    """
+    runtime, snapshot, nodes = scope.runtime, scope.snapshot, scope.runtime.voice.nodes
+    states = [entry for entry in body.states if can_stay(snapshot, entry, runtime.wall_ms())]
+    if nodes is None:
+        absent = [entry for entry in states if entry.user_id not in snapshot.voice_states]
+        states = [replace(entry, self_stream=False) for entry in absent]
+    else:
+        states = [*filter(nodes.can_adopt, states)]
+    if not states:
+        return
+    new = {entry.channel_id for entry in states}
+    save: list[Entity] = [*states]
+    for saved, known in (
+        (body.channels, snapshot.voice_channels),
+        (body.stages, snapshot.stages),
+        (body.calls, snapshot.calls),
+    ):
+        save += [
+            entry for entry in saved if entry.channel_id in new and entry.channel_id not in known
+        ]
+    for call in body.calls:
+        end_ringing_later(
+            runtime, scope.aggregate.id, RingingUsers(call.message_id, [*call.ringing])
+        )
+    # Sessions that began with this owner know none of these people yet.
+    scope.publish([VoiceStateUpdate(entry, entry.channel_id) for entry in states], save=save)
+    if nodes is None:
+        scope.publish(
+            [
+                event
+                for entry in states
+                for event in issue_voice_token(runtime, scope.aggregate, entry)
+            ]
+        )

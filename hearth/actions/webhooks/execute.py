@@ -1,0 +1,292 @@
+"""Posts, edits and deletes messages with a token in the path.
+
+Webhooks and interactions share these paths. `ExecuteScope.token_scopes` is where interactions plug
+in.
+"""
+
+from typing import ClassVar, cast
+
+from msgspec import UNSET
+
+from hearth.actions.messages.messages import (
+    compose_edit,
+    compose_message,
+    remove_message,
+    send_edit,
+    send_message,
+    store_message,
+)
+from hearth.actions.messages.render import render_messages, require_message
+from hearth.actions.threads.forum_posts import NewPost, compose_post, publish_post
+from hearth.actions.webhooks.avatars import resolve_avatar_url
+from hearth.actions.webhooks.scopes import PathTokenScope, WebhookTokenScope
+from hearth.core.errors import (
+    NO_THREAD_NAME,
+    NOT_A_FORUM,
+    THREAD_NAME_AND_ID,
+    UNKNOWN_CHANNEL,
+    UNKNOWN_MESSAGE,
+    ApiError,
+    invalid_form,
+)
+from hearth.core.guilds.channels import FORUM_TYPES
+from hearth.core.messages.models import Message, MessageFields, MessageObject, WebhookOrigin
+from hearth.core.operations import OPERATIONS, Principal, operation
+from hearth.core.permissions import P
+from hearth.core.rate_limits import Rate
+from hearth.core.threads.forum_posts import ThreadOrPostBody
+from hearth.core.webhooks.github import GithubDelivery, from_github
+from hearth.core.webhooks.models import (
+    EditQuery,
+    ExecuteQuery,
+    ThreadQuery,
+    WaitQuery,
+    WebhookEdit,
+    WebhookExecute,
+)
+from hearth.core.webhooks.slack import SlackMessage, from_slack
+from hearth.runtime.aggregate import Aggregate
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import Params
+
+PATH = "/webhooks/{webhook_id}/{webhook_token}"
+
+RATE = Rate(5, per=2)
+"""Discord's limit for one token."""
+
+SUSTAINED_RATE = Rate(60, per=60)
+"""Maximum new messages of a webhook by all of its paths. A member can write as many."""
+
+
+class ExecuteScope(PathTokenScope):
+    """For callers with the token of a webhook or of an interaction.
+
+    The dispatcher gets the scope that fits the token: one of `token_scopes`, or else
+    `WebhookExecuteScope`. Each is a subclass with its own `locate`, `rate_limit_principal` and
+    `authorize`, and with the four methods below. In these, a `message_id` of None stands for
+    @original.
+    """
+
+    has_snapshot = True
+
+    token_scopes: ClassVar[list[type["ExecuteScope"]]] = []
+    """The scopes of tokens that belong to no webhook."""
+
+    def __new__(
+        cls, runtime: Runtime, aggregate: Aggregate, caller: Principal, params: Params
+    ) -> "ExecuteScope":
+        return object.__new__(_scope_for_token(params) if cls is ExecuteScope else cls)
+
+    @classmethod
+    def matches_token(cls, token: str) -> bool:
+        """Return whether a token has the form of this kind."""
+        raise NotImplementedError
+
+    @classmethod
+    async def locate(cls, runtime: Runtime, caller: Principal, params: Params) -> int:
+        return await _scope_for_token(params).locate(runtime, caller, params)
+
+    @classmethod
+    def rate_limit_principal(
+        cls, aggregate: Aggregate, caller: Principal, params: Params
+    ) -> Principal:
+        return _scope_for_token(params).rate_limit_principal(aggregate, caller, params)
+
+    @classmethod
+    def target_channel_id(cls, params: Params) -> int:
+        scope_type = _scope_for_token(params)
+        return 0 if scope_type is WebhookExecuteScope else scope_type.target_channel_id(params)
+
+    async def post(self, body: WebhookExecute, query: ExecuteQuery) -> MessageObject | None:
+        """Post a message; return it, or None for a reply without content."""
+        raise NotImplementedError
+
+    async def get(self, message_id: int | None, query: ThreadQuery) -> MessageObject:
+        """Return a message that this token posted."""
+        raise NotImplementedError
+
+    async def edit(
+        self, message_id: int | None, body: WebhookEdit, query: EditQuery
+    ) -> MessageObject:
+        """Edit a message that this token posted."""
+        raise NotImplementedError
+
+    async def delete(self, message_id: int | None, query: ThreadQuery) -> None:
+        """Delete a message that this token posted."""
+        raise NotImplementedError
+
+
+def _scope_for_token(params: Params) -> type[ExecuteScope]:
+    token = str(params["webhook_token"])
+    for scope_type in ExecuteScope.token_scopes:
+        if scope_type.matches_token(token):
+            return scope_type
+    return WebhookExecuteScope
+
+
+class WebhookExecuteScope(WebhookTokenScope, ExecuteScope):
+    """For callers with the token of the webhook."""
+
+    async def post(self, body: WebhookExecute, query: ExecuteQuery) -> MessageObject | None:
+        await self.enter_thread(query)
+        if body.thread_name and self.channel.type not in FORUM_TYPES:
+            parent = self.snapshot.channels[self.webhook.channel_id]
+            raise ApiError(THREAD_NAME_AND_ID if parent.type in FORUM_TYPES else NOT_A_FORUM)
+        self._drop_components(body, requested=query.with_components)
+        return await post_webhook_message(self, body, wait=bool(query.wait))
+
+    async def get(self, message_id: int | None, query: ThreadQuery) -> MessageObject:
+        await self.enter_thread(query)
+        return (await render_messages(self, [self._get_own_message(message_id)]))[0]
+
+    async def edit(
+        self, message_id: int | None, body: WebhookEdit, query: EditQuery
+    ) -> MessageObject:
+        self._drop_components(body, requested=query.with_components)
+        await self.enter_thread(query)
+        change = await compose_edit(self, body.as_edit(), lambda: self._get_own_message(message_id))
+        self.runtime.webhooks.record_use(self.webhook.id, self.runtime.wall_ms())
+        return await send_edit(self, *change)
+
+    async def delete(self, message_id: int | None, query: ThreadQuery) -> None:
+        await self.enter_thread(query)
+        message = self._get_own_message(message_id)
+        self.runtime.webhooks.record_use(self.webhook.id, self.runtime.wall_ms())
+        await remove_message(self, message)
+
+    def _get_own_message(self, message_id: int | None) -> Message:
+        """Return a message of this webhook. Its token reveals nothing about other messages."""
+        message = None if message_id is None else require_message(self, message_id)
+        if message is None or message.author_id != self.webhook.id:
+            raise ApiError(UNKNOWN_MESSAGE)
+        return message
+
+    def _drop_components(self, body: MessageFields, *, requested: bool | None) -> None:
+        """Ignore components without `with_components`, unless an application owns the webhook."""
+        if not requested and self.webhook.application_id is None:
+            body.components = UNSET
+
+
+async def post_webhook_message(
+    scope: WebhookTokenScope, body: WebhookExecute, *, wait: bool = False
+) -> MessageObject | None:
+    """Post a message with the name and image that it asks for. Return it only with `wait`."""
+    scope.rate_limit("webhook messages", SUSTAINED_RATE)
+    avatar = None
+    if body.avatar_url:
+        avatar = await resolve_avatar_url(scope, body.avatar_url)
+        scope.authorize()  # The token may have been replaced during the download.
+    webhook, runtime = scope.webhook, scope.runtime
+    name = body.username or webhook.name
+    via = WebhookOrigin(webhook.id, webhook.application_id, name, avatar or webhook.avatar)
+    if scope.channel.type in FORUM_TYPES:
+        first = await _create_post(scope, body, via)
+        return first if wait else None
+    message, _ = await compose_message(scope, body.as_message(), via)
+    runtime.webhooks.record_use(webhook.id, runtime.wall_ms())
+    return await (send_message if wait else store_message)(scope, message)
+
+
+async def _create_post(
+    scope: WebhookTokenScope, body: WebhookExecute, via: WebhookOrigin
+) -> MessageObject:
+    """Create a post in the webhook's forum; return its first message."""
+    if not body.thread_name:
+        raise ApiError(NO_THREAD_NAME)
+    form = ThreadOrPostBody(
+        name=body.thread_name, message=body.as_message(), applied_tags=body.applied_tags
+    )
+    post = await compose_post(scope, form, via)
+    response = await dispatch(
+        scope.runtime, OPERATIONS["open_webhook_post"], scope.caller, scope.params, post
+    )
+    scope.runtime.webhooks.record_use(scope.webhook.id, scope.runtime.wall_ms())
+    return cast("MessageObject", response.value)
+
+
+@operation(name="open_webhook_post", commits=True)
+async def open_webhook_post(scope: WebhookTokenScope, body: NewPost) -> MessageObject:
+    """Store the post of a webhook. Other messages of webhooks need no lock."""
+    if scope.channel.id != body.thread.parent_id:  # The webhook was moved meanwhile.
+        raise ApiError(UNKNOWN_CHANNEL)
+    return (await publish_post(scope, body)).message
+
+
+@operation("POST", PATH, rate=RATE, files=P.ATTACH_FILES)
+async def execute_webhook(
+    scope: ExecuteScope, body: WebhookExecute, query: ExecuteQuery
+) -> MessageObject | None:
+    """Post a message. With `wait`, the reply has the message."""
+    return await scope.post(body, query)
+
+
+@operation("GET", f"{PATH}/messages/{{message_id}}")
+async def get_webhook_message(
+    scope: ExecuteScope, message_id: int, query: ThreadQuery
+) -> MessageObject:
+    """A message that was posted with this token."""
+    return await scope.get(message_id, query)
+
+
+@operation("PATCH", f"{PATH}/messages/{{message_id}}", rate=RATE, files=P.ATTACH_FILES)
+async def update_webhook_message(
+    scope: ExecuteScope, message_id: int, body: WebhookEdit, query: EditQuery
+) -> MessageObject:
+    """Edit a message that was posted with this token. `attachments` lists the files that stay."""
+    return await scope.edit(message_id, body, query)
+
+
+@operation("DELETE", f"{PATH}/messages/{{message_id}}", rate=RATE)
+async def delete_webhook_message(scope: ExecuteScope, message_id: int, query: ThreadQuery) -> None:
+    """Delete a message that was posted with this token."""
+    await scope.delete(message_id, query)
+
+
+@operation("GET", f"{PATH}/messages/@original")
+async def get_original_webhook_message(scope: ExecuteScope, query: ThreadQuery) -> MessageObject:
+    """The first answer to an interaction."""
+    return await scope.get(None, query)
+
+
+@operation("PATCH", f"{PATH}/messages/@original", rate=RATE, files=P.ATTACH_FILES)
+async def update_original_webhook_message(
+    scope: ExecuteScope, body: WebhookEdit, query: EditQuery
+) -> MessageObject:
+    """Edit the first answer to an interaction."""
+    return await scope.edit(None, body, query)
+
+
+@operation("DELETE", f"{PATH}/messages/@original", rate=RATE)
+async def delete_original_webhook_message(scope: ExecuteScope, query: ThreadQuery) -> None:
+    """Delete the first answer to an interaction."""
+    await scope.delete(None, query)
+
+
+MAX_GITHUB_BODY_BYTES = 5 << 20
+"""Maximum size of a delivery from GitHub. A push lists the files of up to 2,048 commits."""
+
+
+@operation("POST", f"{PATH}/slack", rate=RATE)
+async def execute_slack_compatible_webhook(
+    scope: WebhookTokenScope, body: SlackMessage, query: WaitQuery
+) -> str:
+    """Post a message in the form of Slack's incoming webhooks. The reply is the text "ok"."""
+    await scope.enter_thread(query)
+    await post_webhook_message(scope, from_slack(body))
+    return "ok"
+
+
+# GitHub sends bursts of events that are not shown, and never repeats a refused delivery.
+@operation("POST", f"{PATH}/github", rate=Rate(100, per=10), body_bytes=MAX_GITHUB_BODY_BYTES)
+async def execute_github_compatible_webhook(
+    scope: WebhookTokenScope, body: GithubDelivery, query: WaitQuery
+) -> None:
+    """Post what a delivery from GitHub reports. The header X-GitHub-Event names the event."""
+    await scope.enter_thread(query)
+    event = str(scope.params.get("event", ""))
+    if not event:
+        raise invalid_form((("X-GitHub-Event",), "BASE_TYPE_REQUIRED", "This header is required"))
+    message = from_github(event, body)
+    if message is not None:
+        await post_webhook_message(scope, message)

@@ -1,0 +1,1 @@
+"""`hearth admin`: manages users, guilds and data through the admin socket."""

@@ -1,0 +1,66 @@
+"""`hearth admin alert` and `hearth admin operator`: the alerts, and the operators of the server."""
+
+import click
+
+from hearth.commands.admin.client import AdminClient, admin_command
+
+
+@click.group()
+def alert() -> None:
+    """Problems that the server reports to its operators."""
+
+
+@alert.command("list")
+@admin_command
+def list_alerts(operator: AdminClient) -> None:
+    """List the alerts, the newest first."""
+    value = operator.call("list_alerts")
+    lines = (f"{a['key']} since {a['since']}\n{a['text']}\n{a['remedy']}" for a in value["alerts"])
+    operator.show_list(value, lines)
+
+
+@alert.command("clear")
+@click.argument("key")
+@admin_command
+def clear_alert(operator: AdminClient, key: str) -> None:
+    """Clear an alert. If its problem lasts, the alert returns."""
+    if not operator.call("delete_alert", {"key": key})["found"]:
+        raise click.ClickException("There is no such alert; `hearth admin alert list` lists them.")
+    operator.show({}, f"The alert {key} is cleared.")
+
+
+@click.group("operator")
+def operators() -> None:
+    """The people who control the server in the console, and get its alerts."""
+
+
+@operators.command("list")
+@admin_command
+def list_operators(operator: AdminClient) -> None:
+    """List the operators, and whether email can reach them."""
+    value = operator.call("list_operators")
+    lines = [
+        f"{operator['id']} {operator['username']} {operator['state']},"
+        f" {'has a' if operator['verified'] else 'no'} confirmed e-mail address"
+        for operator in value["operators"]
+    ]
+    nobody = "There are none. Add one with `hearth admin operator add USER`."
+    operator.show(value, *(lines or [nobody]))
+
+
+@operators.command("add")
+@click.argument("name", metavar="USER")
+@admin_command
+def add_operator(operator: AdminClient, name: str) -> None:
+    """Let a person control the whole server in the console, and get its alerts."""
+    operator.call("add_operator", {"user": name})
+    operator.show({}, f"{name} is an operator, and can manage this whole server in the console.")
+
+
+@operators.command("remove")
+@click.argument("name", metavar="USER")
+@admin_command
+def remove_operator(operator: AdminClient, name: str) -> None:
+    """Take the console and the alerts from a person."""
+    operator.call("remove_operator", {"user": name})
+    operator.show({}, f"{name} is not an operator, and has neither the console nor alerts.")

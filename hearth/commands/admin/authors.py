@@ -1,0 +1,127 @@
+"""`hearth admin author`: the authors of imported guilds, and people who object to an import."""
+
+from collections.abc import Iterator
+from typing import Any
+
+import click
+
+from hearth.commands.admin.client import AdminClient, admin_command, confirm, yes_option
+
+
+@click.group()
+def author() -> None:
+    """Authors of imported guilds. AUTHOR is an ID or an old username."""
+
+
+@author.command("list")
+@click.argument("guild")
+@click.option("--search", default="", help="Only authors with this text in an old name.")
+@click.option("--after", type=int, default=0, help="Only IDs above this one.")
+@click.option("--limit", type=int, default=50, help="Maximum number, up to 200.")
+@admin_command
+def list_authors(operator: AdminClient, guild: str, search: str, after: int, limit: int) -> None:
+    """List the authors of a guild with their claims, then the open requests."""
+    body = {"guild": guild, "query": search, "after": after, "limit": limit}
+    value = operator.call("list_authors_as_operator", body)
+    operator.show_list(value, _format_authors(value))
+
+
+def _format_authors(value: dict[str, Any]) -> Iterator[str]:
+    for each in value["authors"]:
+        claimer = each["claimed_by"]
+        state = f"claimed by {claimer['username']} ({each['proof']})" if claimer else "unclaimed"
+        yield f"{each['id']} {each['user']['username']}: {state}{', banned' * each['banned']}"
+    for each in value["requests"]:
+        requested = each["author"]
+        name = f"{requested['user']['username']}{' (banned)' * requested['banned']}"
+        yield f"request: {each['user']['username']} asks for {name}"
+
+
+def _run_step(
+    operator: AdminClient, step: str, guild: str, name: str, user: str | None = None
+) -> Any:
+    body = {"guild": guild, "author": name, "step": step, "user": user}
+    return operator.call("steer_author_as_operator", body)
+
+
+@author.command("assign")
+@click.argument("guild")
+@click.argument("name", metavar="AUTHOR")
+@click.argument("user")
+@admin_command
+def assign_author(operator: AdminClient, guild: str, name: str, user: str) -> None:
+    """Give an author's messages to a member. This also approves the member's request."""
+    value = _run_step(operator, "assign", guild, name, user)
+    operator.show(value, f"The messages of {name} are moving to {user}.")
+
+
+@author.command("decline")
+@click.argument("guild")
+@click.argument("name", metavar="AUTHOR")
+@click.argument("user")
+@admin_command
+def decline_request(operator: AdminClient, guild: str, name: str, user: str) -> None:
+    """Decline a member's request for an author."""
+    operator.show(_run_step(operator, "decline", guild, name, user), "The request is declined.")
+
+
+@author.command("release")
+@click.argument("guild")
+@click.argument("name", metavar="AUTHOR")
+@admin_command
+def release_author(operator: AdminClient, guild: str, name: str) -> None:
+    """Undo a claim. The member keeps their roles."""
+    value = _run_step(operator, "release", guild, name)
+    operator.show(value, f"The messages are moving back to {name}.")
+
+
+@author.command("restore")
+@click.argument("guild")
+@click.argument("name", metavar="AUTHOR")
+@admin_command
+def restore_rights(operator: AdminClient, guild: str, name: str) -> None:
+    """Give the member who claimed an author the old roles, overwrites and private threads."""
+    value = _run_step(operator, "restore", guild, name)
+    lines = [f"{kind}: {each}" for kind in ("given", "skipped") for each in value[kind]]
+    operator.show_list(value, lines or ["Nothing was left to give."])
+
+
+@author.command("link")
+@click.argument("guild")
+@click.argument("name", metavar="AUTHOR")
+@admin_command
+def link_author(operator: AdminClient, guild: str, name: str) -> None:
+    """Print a personal link, with which its holder joins and claims the author."""
+    value = _run_step(operator, "link", guild, name)
+    operator.show(value, value["url"])
+
+
+@author.command("erase")
+@click.argument("guild")
+@click.argument("name", metavar="AUTHOR")
+@yes_option
+@admin_command
+def erase_author(operator: AdminClient, guild: str, name: str, yes: bool) -> None:
+    """Delete an author's name and messages, and keep them out of later imports of this guild."""
+    confirm(f"Delete all imported messages of {name} for good?", yes)
+    operator.show(_run_step(operator, "erase", guild, name), "The messages are being deleted.")
+
+
+@author.command("object")
+@click.argument("foreign_id", metavar="ID")
+@click.option("--lift", is_flag=True, help="Take the objection back. Nothing is restored.")
+@yes_option
+@admin_command
+def object_to_imports(operator: AdminClient, foreign_id: str, lift: bool, yes: bool) -> None:
+    """Keep the person with this ID at the old service out of all imports, also earlier ones.
+
+    ID is a number, or a member ID of Slack such as U012AB3CD.
+    """
+    try:
+        named: dict[str, int | str] = {"id": int(foreign_id)}
+    except ValueError:
+        named = {"slack_id": foreign_id}
+    confirm(f"Delete all imported messages of {foreign_id} for good?", yes or lift)
+    value = operator.call("record_objection", {**named, "lift": lift})
+    done = f"Imports leave this person out. Guilds that had the person: {value['guilds']}."
+    operator.show(value, "The objection is lifted." if lift else done)

@@ -1,0 +1,191 @@
+"""`hearth admin backup` and `hearth admin restore`."""
+
+import os
+import shutil
+from collections.abc import Generator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import click
+import msgspec
+
+from hearth.commands.admin.client import (
+    AdminClient,
+    admin_command,
+    format_size,
+    pluralize,
+    setup_command,
+)
+from hearth.commands.config import load_config, report_errors
+from hearth.commands.file_ownership import preserve_ownership
+from hearth.commands.restore_options import find_newer_data, newer_option, revive_option
+from hearth.config import Config
+from hearth.store.lock import lock_directory
+
+if TYPE_CHECKING:
+    from hearth.store.backups.restore import RestoreResult
+    from hearth.store.files.bucket import S3Bucket
+
+
+@click.command()
+@click.argument("directory", type=click.Path(path_type=Path))
+@click.option(
+    "--previous",
+    type=click.Path(path_type=Path),
+    metavar="BACKUP",
+    help="Earlier backup on the same disk. Unchanged files are shared with it.",
+)
+@admin_command
+def backup(operator: AdminClient, directory: Path, previous: Path | None) -> None:
+    """Copy all data to a new directory. The server can run meanwhile."""
+    # A running server makes the backup, and its working directory is another.
+    body = {"directory": os.path.abspath(directory)}
+    if previous is not None:
+        body["previous"] = os.path.abspath(previous)
+    with preserve_ownership(directory):
+        result = operator.call("create_backup", body)
+    counts = result["counts"]
+    lines = [
+        f"{directory} contains {pluralize(counts['messages'], 'message')},"
+        f" {pluralize(counts['users'], 'user')} and {pluralize(counts['blobs'], 'file')}"
+        f" ({format_size(counts['blob_bytes'])}).",
+        *(f"File {each} is damaged or gone, and not in the backup." for each in result["lost"]),
+        *(
+            f"File {each} is damaged or gone. The backup has its copy from {previous}."
+            for each in result["replaced"]
+        ),
+        *(
+            f"Message {message} is damaged, also in the backup."
+            for message in result["damaged_messages"]
+        ),
+        *(
+            f"Message {message} is damaged. The backup has its copy from {previous}."
+            for message in result["replaced_messages"]
+        ),
+    ]
+    if result["bucket"]:
+        lines.insert(1, f"The files stay in {result['bucket']}. The backup has only their list.")
+    operator.show(result, *lines)
+
+
+@click.command()
+@click.argument("directory", metavar="BACKUP", type=click.Path(path_type=Path))
+@click.option(
+    "--data", help="Empty or new directory for the data. Default: the server's data directory."
+)
+@click.option("--without-damaged", is_flag=True, help="Leave out damaged files, and name them.")
+@newer_option
+@revive_option
+@setup_command
+def restore(
+    operator: AdminClient,
+    directory: Path,
+    data: str | None,
+    without_damaged: bool,
+    newer: Path | None,
+    revive_accounts: bool,
+) -> None:
+    """Copy a backup to an empty data directory."""
+    from hearth.store.backups.restore import restore as restore_into
+
+    config = operator.config if data is None else load_config(operator.config_file, data)
+    target = config.server.data
+    with report_errors(config), preserve_ownership(target, directory), lock_empty_directory(target):
+        result = restore_into(
+            directory,
+            target,
+            metadata=config.storage.metadata,
+            messages=config.storage.messages,
+            map_size_bytes=config.storage.map_size_bytes,
+            reserve_bytes=config.storage.reserve_bytes,
+            without_damaged=without_damaged,
+            open_bucket=lambda url: _open_bucket(config, url),
+            newer=find_newer_data(operator, newer, revive=revive_accounts, backup=directory),
+            require_newer=newer is not None,
+        )
+    print_restore_result(operator, config, result)
+
+
+def print_restore_result(
+    operator: AdminClient, config: Config, result: "RestoreResult", *extra_lines: str
+) -> None:
+    """Print what a restore has put into the data directory, then the lines in `extra_lines`."""
+    counts, target = result.counts, config.server.data
+    value = {"data": str(target), **msgspec.to_builtins(result)}
+    lines = [
+        f"{target} contains {pluralize(counts.messages, 'message')}, {pluralize(counts.users, 'user')}"
+        f" and {pluralize(counts.blobs - len(result.left_out), 'file')}.",
+        *(f"File {each} is damaged or missing in the backup." for each in result.left_out),
+        *(f"File {each} was lost before the backup was made." for each in result.lost),
+        *_describe_file_location(config, result.bucket),
+        *(f"Message {message} is damaged in the backup." for message in result.damaged_messages),
+    ]
+    if result.kept_deleted is None:
+        lines.append(
+            "No newer data of this server were read, so accounts that were deleted after the backup"
+            " are back. Delete them again, or restore with --newer."
+        )
+    elif result.kept_deleted:
+        lines.append(
+            f"Accounts that were deleted after the backup stay deleted: {result.kept_deleted}."
+        )
+    operator.show(value, *lines, *extra_lines)
+
+
+def _open_bucket(config: Config, url: str) -> "S3Bucket":
+    """Return the bucket that has the files of a backup."""
+    from hearth.core.ports.errors import StorageOpenError
+    from hearth.server.storage.files import get_bucket_location
+    from hearth.store.files.bucket import S3Bucket
+
+    if config.storage.files != url:
+        raise StorageOpenError(
+            f"The files of this backup are in {url}, and the backup has only their list. Set"
+            " files in section [storage] to this place, and the keys below it."
+        )
+    return S3Bucket(get_bucket_location(config.storage, url))
+
+
+def _describe_file_location(config: Config, bucket: str) -> list[str]:
+    """Say where the files of restored data are, if a bucket plays a part."""
+    if bucket:
+        return [
+            f"The files stay in {bucket}, where the sizes of all were compared. `hearth admin"
+            " check` compares their contents.",
+            "The server that made the backup still owns this place, so the restored one deletes no"
+            f" files there. If it replaces the other, first run: hearth files copy --to {bucket}",
+        ]
+    if config.storage.files != "disk":
+        return [f"The files are on the disk. Run: hearth files copy --to {config.storage.files}"]
+    return []
+
+
+@contextmanager
+def lock_empty_directory(data: Path) -> Generator[None]:
+    """Lock an empty data directory. If the block fails, leave only what a repeat can reuse."""
+    from hearth.store.data_directory import PLAN_FILE, RESTORE_DIR
+
+    existed = data.exists()
+    locked = (data / "lock").exists()
+    descriptor = lock_directory(data)
+    try:
+        names = {path.name for path in data.iterdir()} - {"lock", "lost+found", RESTORE_DIR}
+        if names or (data / RESTORE_DIR / PLAN_FILE).exists():
+            if not locked:
+                (data / "lock").unlink()
+            raise click.ClickException(
+                f"{data} is not empty. Restore into an empty or new directory."
+            )
+        try:
+            yield
+        except BaseException:
+            if (data / RESTORE_DIR).exists():
+                click.echo("The fetched files are kept. Repeat the command to continue.", err=True)
+            elif not existed:
+                shutil.rmtree(data)
+            elif not locked:
+                (data / "lock").unlink()
+            raise
+    finally:
+        os.close(descriptor)

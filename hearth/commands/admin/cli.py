@@ -1,0 +1,145 @@
+"""`hearth admin`: the group itself, and the commands that stand alone."""
+
+import sys
+from pathlib import Path
+from typing import Any
+
+import click
+
+from hearth.commands.admin.client import (
+    AdminClient,
+    admin_command,
+    format_size,
+    pluralize,
+    setup_command,
+)
+
+
+@click.group()
+@click.option("--config", type=click.Path(path_type=Path), help="Settings file, in TOML.")
+@click.option("--data", help="Data directory of the server. Default: ./data.")
+@click.option("--json", "as_json", is_flag=True, help="Print JSON, for scripts.")
+@click.pass_context
+def admin(context: click.Context, config: Path | None, data: str | None, as_json: bool) -> None:
+    """Manage people, guilds and bots, and check the data."""
+    context.obj = AdminClient(config, data, as_json)
+
+
+@admin.command()
+@setup_command
+def claim(operator: AdminClient) -> None:
+    """Print a link that creates an owner's account. It works once, within a day."""
+    created = operator.call("create_claim_link")
+    operator.show(created, created["link"])
+
+
+@admin.command()
+@click.argument("user_name", metavar="USER")
+@click.argument("channel")
+@click.argument("permission")
+@admin_command
+def why(operator: AdminClient, user_name: str, channel: str, permission: str) -> None:
+    """Explain why a user has a permission in a channel, or lacks it."""
+    body = {"user": user_name, "channel": channel, "permission": permission}
+    value = operator.call("explain_permission", body)
+    operator.show(value, *value["because"])
+
+
+@admin.command()
+@click.argument("channel", type=int)
+@click.option("--limit", type=int, default=50, help="Number of entries.")
+@admin_command
+def messages(operator: AdminClient, channel: int, limit: int) -> None:
+    """Print the newest messages of a channel. The operator log records it."""
+    value = operator.call("read_messages", {"channel": channel, "limit": limit})
+    lines = [
+        f"{m['id']} {m['timestamp']} {m['author']}: "
+        + " + ".join(filter(None, [m["content"], *m["attachments"]]))
+        for m in value["messages"]
+    ]
+    if value["private"]:
+        lines.insert(0, "This channel is private. The operator log records that you read it.")
+    operator.show_list(value, lines)
+
+
+@admin.command()
+@click.option("--limit", type=int, default=50, help="Number of entries.")
+@admin_command
+def log(operator: AdminClient, limit: int) -> None:
+    """Print what operators have read and changed, the newest first."""
+    value = operator.call("read_operator_log", {"limit": limit})
+    operator.show_list(value, [_format_log_entry(entry) for entry in value["entries"]])
+
+
+def _format_log_entry(entry: dict[str, Any]) -> str:
+    who = f"person={entry['person']}" if entry.get("person") else f"uid={entry['uid']}"
+    line = f"{entry['timestamp']} {who} {entry['action']} {entry['target']}"
+    summary = f" {entry['summary']}" if entry.get("summary") else ""
+    return line + summary + (" (refused)" if entry.get("refused") else "")
+
+
+@admin.group()
+def search() -> None:
+    """The search index of messages."""
+
+
+@search.command("rebuild")
+@admin_command
+def rebuild_search(operator: AdminClient) -> None:
+    """Delete the search index and build it again, in the background."""
+    value = operator.call("rebuild_search")
+    count = pluralize(value["documents"], "message")
+    operator.show(value, f"The index of {count} was deleted. The server builds a new one.")
+
+
+@admin.command()
+@admin_command
+def stats(operator: AdminClient) -> None:
+    """Count users, guilds and messages, and measure disk use."""
+    value = operator.call("show_stats")
+    totals, search = dict(value["totals"]), value["search"]
+    lines = [f"version {value['version']}", f"messages {value['messages']}"]
+    files = f" ({format_size(totals.pop('file_bytes'))})"
+    lines += [f"{name} {count}{files if name == 'files' else ''}" for name, count in totals.items()]
+    if search is not None:
+        lines.append(f"search {search['documents']} messages, {search['behind_s']} s behind")
+    lines += [
+        f"voice process {each['process']} pid {each['pid']} UDP port {each['port']}"
+        f" rooms {each['rooms']} people {each['peers']} late {each['lag_s'] * 1000:.0f} ms"
+        f" memory {format_size(each['resident_bytes'])} restarts {each['restarts']}"
+        for each in value["voice"]
+    ]
+    if any(value["damage"].values()):
+        damage = value["damage"]
+        lines.append(f"damaged files {damage['files']} messages {damage['messages']}")
+    lines += [f"disk {name} {format_size(taken)}" for name, taken in value["disk"].items()]
+    operator.show_list(value, [*lines, f"disk free {format_size(value['disk_free'])}"])
+
+
+@admin.command()
+@admin_command
+def check(operator: AdminClient) -> None:
+    """Read and verify all data. Exit with 1 and name each fault if there is one."""
+    value = operator.call("check_storage")
+    faults = value["faults"]
+    operator.show(value, *(faults or ["All is well."]))
+    if faults:
+        sys.exit(1)
+
+
+@admin.command()
+@click.option(
+    "--delete-snapshot",
+    is_flag=True,
+    help="Also delete the snapshot of the last upgrade, which `hearth rollback` needs.",
+)
+@admin_command
+def compact(operator: AdminClient, delete_snapshot: bool) -> None:
+    """Remove deleted text from the data files. The server can run meanwhile."""
+    value = operator.call("compact_storage", {"delete_snapshot": delete_snapshot})
+    sizes = f"{format_size(value['before_bytes'])} before, {format_size(value['after_bytes'])} now"
+    failures = [f"Not compacted: {failure}" for failure in value["failures"]]
+    copies = [f"Deleted data can remain in {location}." for location in value["copies"]]
+    operator.show(value, *(failures or [f"Compacted the data files: {sizes}."]), *copies)
+    if failures:
+        sys.exit(1)

@@ -1,0 +1,270 @@
+"""The operator, on whose behalf every `hearth admin` command acts, and how commands print."""
+
+import json
+import os
+import sys
+from collections.abc import Callable, Iterable
+from functools import cached_property, wraps
+from inspect import signature
+from pathlib import Path
+from typing import Any, Concatenate, ParamSpec
+
+import click
+
+from hearth.commands.config import load_config, report_errors, require_data
+from hearth.commands.file_ownership import preserve_ownership
+from hearth.config import Config
+from hearth.net.admin_client import send_admin_request
+from hearth.util.text import escape_and_indent
+
+P = ParamSpec("P")
+
+_SESSION_SAFE_OPERATIONS = frozenset(
+    {
+        "find_guild",
+        "explain_permission",
+        "check_storage",
+        "read_messages",
+        "read_operator_log",
+        "export_user",
+        "export_guild",
+        "rebuild_search",
+        "create_backup",
+        "list_alerts",
+        "list_imports",
+        "show_import",
+        "list_operators",
+        "show_server_settings",
+        "change_server_settings",
+        "send_backup",
+        "list_users",
+        "list_bots",
+        "show_account",
+        "list_sessions",
+        "list_guilds",
+        "show_guild",
+        "measure_guild",
+        "show_stats",
+        "list_members_as_operator",
+        "list_invites_as_operator",
+        "list_roles_as_operator",
+        "list_bans_as_operator",
+        "list_emojis_as_operator",
+        "list_stickers_as_operator",
+        "show_message",
+    }
+)
+"""Operations that change nothing that open gateway sessions know about."""
+
+_ERROR_HINTS = {
+    10003: "There is no such channel; `hearth admin guild show GUILD` lists channels with IDs.",
+    10004: "There is no such guild; `hearth admin guild list` lists all guilds.",
+    10006: "There is no such invite; `hearth admin invite list GUILD` lists a guild's invites.",
+    10007: "They are no member of that guild; `hearth admin guild join` adds them.",
+    10008: "There is no such message in this channel.",
+    10011: "There is no such role in this guild; `hearth admin role list GUILD` lists its roles.",
+    10013: "There is no such user; `hearth admin user list` lists people, and `bot list` bots.",
+    10014: "There is no such emoji in this guild; `hearth admin emoji list GUILD` lists them.",
+    10026: "They are not banned from that guild.",
+    10060: "There is no such sticker; `hearth admin sticker list GUILD` lists a guild's stickers.",
+    40011: "They, or their bots, own guilds. Use `guild transfer` or `guild delete` first.",
+    50002: "This command does not work for this kind of account: people and bots differ.",
+    50028: "@everyone and a bot's own role cannot be given or taken away.",
+}
+"""Advice for operators, by error code. The API's own texts are written for programs."""
+
+
+class AdminClient:
+    """Calls operations: of the running server, or on the data itself if no server runs."""
+
+    def __init__(self, config_file: Path | None, data: str | None, as_json: bool) -> None:
+        self.config_file = config_file
+        """The file that the settings came from."""
+        self.data = data
+        """The data directory that the command line names."""
+        self.as_json = as_json
+
+    @cached_property
+    def config(self) -> Config:
+        """The settings. They are read when a command first needs them."""
+        return load_config(self.config_file, self.data)
+
+    def call(
+        self, operation: str, body: dict[str, Any] | None = None, **params: int
+    ) -> dict[str, Any]:
+        """Return the value of an operation. An error is printed and ends the command with 1."""
+        request = {"operation": operation, "params": params, "body": body}
+        try:
+            response = send_admin_request(self.config.server.data / "admin.sock", request)
+        except OSError:
+            response = self._call_in_process(request)
+        if "error" in response:
+            raise click.ClickException(escape_and_indent(_format_error(response["error"])))
+        return response["value"] or {}
+
+    def _call_in_process(self, request: dict[str, Any]) -> dict[str, Any]:
+        """Open the data in this process. Its modules load only here, because they take a second."""
+        if self.config.cluster.address is not None:
+            raise click.ClickException(
+                "No node of the cluster runs on this machine yet. Start Hearth, and wait for it."
+            )
+        from hearth.net.admin_server import handle_admin_request
+        from hearth.net.gateway import saved_sessions
+        from hearth.server.bootstrap import open_runtime
+        from hearth.server.run import run
+        from hearth.store.lock import AlreadyRunningError
+
+        data = self.config.server.data
+        responses: list[bytes] = []
+
+        async def work() -> None:
+            async with open_runtime(self.config) as runtime:
+                if request["operation"] not in _SESSION_SAFE_OPERATIONS:
+                    # Saved sessions would resume without the events of this change.
+                    for path in saved_sessions.paths(data):
+                        path.unlink()
+                responses.append(
+                    await handle_admin_request(runtime, json.dumps(request).encode(), os.getuid())
+                )
+
+        with report_errors(self.config), preserve_ownership(data):
+            try:
+                run(work)
+            except AlreadyRunningError:
+                raise click.ClickException(
+                    "The server is starting or stopping. Try again in a few seconds."
+                ) from None
+        return json.loads(responses[0])
+
+    def resolve_guild(self, name: str) -> int:
+        """Return the ID of a guild, given its name or ID."""
+        return int(self.call("find_guild", {"guild": name})["id"])
+
+    def list_guild_ids(self) -> list[str]:
+        """Return the IDs of all guilds."""
+        found: list[str] = []
+        while page := self.call("list_guilds", {"after": int(found[-1]) if found else 0})["guilds"]:
+            found += [each["id"] for each in page]
+        return found
+
+    def show(self, value: dict[str, Any], *records: str) -> None:
+        """Print `value` as JSON, or `records` as text.
+
+        Each record begins a line. Its further lines are indented, and control characters are
+        shown as escapes, so that no name and no message can look like another record.
+        """
+        if self.as_json:
+            click.echo(json.dumps(value))
+            return
+        for record in records:
+            click.echo(escape_and_indent(record))
+
+    def show_list(self, value: dict[str, Any], records: Iterable[str]) -> None:
+        """Print like `show`, but say so if there are no records."""
+        self.show(value, *(list(records) or ["There are none."]))
+
+
+def _format_error(error: dict[str, Any]) -> str:
+    """Return an error of the API, including errors in single fields, as one line."""
+    code = error.get("code", 0)
+    if code in _ERROR_HINTS:
+        return _ERROR_HINTS[code]
+    messages: list[str] = []
+
+    def walk(node: Any, path: str) -> None:
+        for key, value in node.items():
+            if key == "_errors":
+                messages.extend(f"{path or 'body'}: {leaf['message']}" for leaf in value)
+            elif isinstance(value, dict):
+                walk(value, f"{path}.{key}".lstrip("."))
+
+    walk(error.get("errors") or {}, "")
+    return "; ".join(messages) or str(error.get("message", "The call failed"))
+
+
+def admin_command(work: Callable[Concatenate[AdminClient, P], None]) -> Callable[P, None]:
+    """Return a command that gets the operator first, and takes the options of its group too.
+
+    It refuses to run if there is no data, so that a mistyped directory cannot pass for an empty
+    server.
+    """
+    return _wrap_command(work, needs_data=True)
+
+
+def setup_command(work: Callable[Concatenate[AdminClient, P], None]) -> Callable[P, None]:
+    """Return a command like `admin_command` that may create the data directory.
+
+    This is for commands that people run before they first start a server.
+    """
+    return _wrap_command(work, needs_data=False)
+
+
+def _wrap_command(
+    work: Callable[Concatenate[AdminClient, P], None], *, needs_data: bool
+) -> Callable[P, None]:
+    @click.option("--json", "as_json", is_flag=True, help="Print JSON, for scripts.")
+    @click.option("--config", "own_config", type=click.Path(path_type=Path), hidden=True)
+    @click.pass_context
+    @wraps(work)
+    def command(
+        context: click.Context,
+        /,
+        *words: Any,
+        as_json: bool,
+        own_config: Path | None,
+        own_data: str | None = None,
+        **more: Any,
+    ) -> None:
+        operator = context.find_object(AdminClient)
+        assert operator is not None
+        operator.as_json |= as_json
+        operator.config_file = own_config or operator.config_file
+        operator.data = own_data or operator.data
+        if needs_data:
+            require_data(operator.config)
+        work(operator, *words, **more)
+
+    if "data" in signature(work).parameters:  # `restore` has an option of its own with this name.
+        return command
+    return click.option("--data", "own_data", hidden=True)(command)
+
+
+def pagination_options(work: Callable[P, None]) -> Callable[P, None]:
+    """Give a command that lists by ID the options `--after` and `--limit`."""
+    after = click.option("--after", type=int, default=0, help="Only IDs above this one.")
+    limit = click.option("--limit", type=int, default=100, help="Maximum number, up to 1000.")
+    return after(limit(work))
+
+
+def yes_option(work: Callable[P, None]) -> Callable[P, None]:
+    """Give a command the option `--yes`, for `confirm`."""
+    return click.option("--yes", is_flag=True, help="Do not ask for confirmation.")(work)
+
+
+def confirm(question: str, yes: bool) -> None:
+    """Ask for confirmation at a terminal, and end the command on "no". Scripts are not asked."""
+    if not yes and sys.stdin.isatty():
+        click.confirm(escape_and_indent(question), abort=True, err=True)
+
+
+def format_size(count: int) -> str:
+    """Return a number of bytes in a readable unit."""
+    for step, unit in ((1e12, "TB"), (1e9, "GB"), (1e6, "MB"), (1e3, "kB")):
+        if count >= step:
+            return (
+                f"{count / step:.1f} {unit}" if count < 10 * step else f"{count / step:.0f} {unit}"
+            )
+    return pluralize(count, "byte")
+
+
+def pluralize(count: int, noun: str) -> str:
+    """Return a number with its entity, such as "2 files"."""
+    return f"{count} {noun}{'' if count == 1 else 's'}"
+
+
+def format_expression(expression: dict[str, Any]) -> str:
+    """Return an emoji or sticker as one line, with its creator."""
+    creator = expression.get("user")
+    return f"{expression['id']} {expression['name']}" + (
+        f" by {creator['username']}" if creator else ""
+    )

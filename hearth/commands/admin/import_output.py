@@ -1,0 +1,139 @@
+"""The texts of `hearth admin import`: check, progress and report."""
+
+import shutil
+from itertools import groupby
+from typing import Any
+
+from hearth.commands.admin.client import format_size, pluralize
+from hearth.util.text import escape_and_indent
+
+PROGRESS_BAR_WIDTH = 24
+"""Width of the progress bar in characters."""
+
+_COUNTED = ("channel", "thread", "role", "emoji", "sticker", "member", "message", "file")
+
+_STATES = {
+    "checking": "is being checked.",
+    "checked": "was checked.",
+    "failed": "has failed its check.",
+    "running": "is running.",
+    "paused": "is paused. Go on with `hearth admin import resume {id}`.",
+    "stopped": "has stopped. Go on with `hearth admin import resume {id}`.",
+    "following": "follows new messages. End it with `hearth admin import finish {id}`.",
+    "done": "is done.",
+    "undoing": "is being undone.",
+    "undone": "was undone. Its community is deleted.",
+}
+
+
+def format_bot(bot: dict[str, Any]) -> list[str]:
+    """Return a bot's communities, what it still lacks, and its invite links."""
+    where = "these communities:" if bot["communities"] else "no community."
+    lines = [f"The bot {bot['name']} is in {where}"]
+    for community in bot["communities"]:
+        lacks = f" (it lacks {', '.join(community['lacks'])})" if community["lacks"] else ""
+        lines.append(f"  {community['id']}  {community['name']}{lacks}")
+    lines += [f"Turn on its intent {name} before you import." for name in bot["missing_intents"]]
+    return [
+        *lines,
+        f"Add it with the least permissions: {bot['invite_url']}",
+        f"Or let it read private channels too: {bot['administrator_invite_url']}",
+    ]
+
+
+def format_status(run: dict[str, Any]) -> list[str]:
+    """Return the state of an import, with its progress and the cause of a stop."""
+    name = f" of {run['name']}" if run["name"] else ""
+    state = _STATES.get(run["state"], "is in an unknown state.").format(id=run["id"])
+    lines = [f"Import {run['id']}{name} {state}"]
+    if run["state"] in ("running", "paused", "stopped"):
+        lines.append(_format_progress(run))
+    if problem := run["problem"]:
+        lines.append(problem["text"] + (f" ({problem['subject']})" if problem["subject"] else ""))
+    return lines
+
+
+def format_check(run: dict[str, Any]) -> list[str]:
+    """Return the result of a check."""
+    check = run["check"]
+    about = "" if check["exact"] else "about "
+    lines = [*format_status(run), f"The source has {about}{_format_counts(check['counts'])}."]
+    if check["again"]:
+        lines.append("An earlier import created this community. Only new things are added.")
+    needed, free = check["needed_bytes"], check["free_bytes"]
+    lines.append(
+        f"The import takes about {_format_duration(check['duration_s'])} and {format_size(needed)} of disk."
+    )
+    if free is not None:
+        short = " That is too little: the import will stop halfway." if free < needed else ""
+        lines.append(f"The disk has room for {format_size(free)}.{short}")
+    if closed := check["closed_channels"]:
+        names = ", ".join(each["name"] for each in closed)
+        notice = "The source does not say who could see these channels, so they stay hidden."
+        lines.append(f"{notice}\n{names}\nAdd --open-channels to show them to all members.")
+    owner = "" if check["again"] else " --owner USER"
+    start = f"Start it within a day: hearth admin import start {run['id']}{owner}"
+    return [
+        *lines,
+        *_format_losses(
+            check["losses"],
+            "The import will leave out or change",
+            "The import will leave out nothing",
+        ),
+        start,
+    ]
+
+
+def format_report(run: dict[str, Any]) -> list[str]:
+    """Return what an import has brought and left out."""
+    imported = f"It has brought {_format_counts(run['done'])} to the community {run['guild_id']}."
+    return [
+        *format_status(run),
+        imported,
+        *_format_losses(run["losses"], "It has left out or changed", "It has left out nothing"),
+    ]
+
+
+def format_progress_bar(run: dict[str, Any]) -> str:
+    """Return one line that fits the terminal."""
+    if run["state"] != "running":
+        return f"{run['state'].capitalize()} …"
+    filled = run["percent"] * PROGRESS_BAR_WIDTH // 100
+    step = escape_and_indent(run["channel"] or run["phase"]).replace("\n", " ")
+    line = f"[{'#' * filled:-<{PROGRESS_BAR_WIDTH}}] {_format_progress(run)} {step}"
+    return line[: shutil.get_terminal_size().columns - 1]
+
+
+def _format_progress(run: dict[str, Any]) -> str:
+    left = (
+        "" if run["remaining_s"] is None else f", about {_format_duration(run['remaining_s'])} left"
+    )
+    return f"{run['percent']}%, {pluralize(run['done']['messages'], 'message')}{left}."
+
+
+def _format_counts(counts: dict[str, int]) -> str:
+    parts = [pluralize(counts[f"{noun}s"], noun) for noun in _COUNTED if counts[f"{noun}s"]]
+    files = f" ({format_size(counts['file_bytes'])})" if counts["files"] else ""
+    return ", ".join(parts) + files if parts else "nothing new"
+
+
+def _format_losses(losses: list[dict[str, Any]], heading: str, none: str) -> list[str]:
+    """Return each reason once, with its subjects below it."""
+    lines = [f"{heading}:" if losses else f"{none}."]
+    for text, same in groupby(sorted(losses, key=lambda e: e["text"]), lambda e: e["text"]):
+        lines.append("\n".join([f"- {text}", *filter(None, map(_format_subject, same))]))
+    return lines
+
+
+def _format_subject(loss: dict[str, Any]) -> str:
+    if loss["count"] == 1:
+        return loss["subject"]
+    return f"{loss['subject']}: {loss['count']}" if loss["subject"] else f"{loss['count']} times"
+
+
+def _format_duration(seconds: int) -> str:
+    if seconds >= 2 * 3600:
+        return pluralize(round(seconds / 3600), "hour")
+    return (
+        pluralize(round(seconds / 60), "minute") if seconds >= 90 else pluralize(seconds, "second")
+    )

@@ -1,0 +1,89 @@
+"""`hearth admin settings`: the settings of the console, which other commands need too."""
+
+import json
+from contextlib import suppress
+from threading import Thread
+
+import click
+
+from hearth.commands.admin.client import AdminClient, admin_command
+from hearth.config import Config
+
+READ_TIMEOUT_S = 5.0
+"""Time for the database to tell the settings of the console."""
+
+
+def load_stored_settings(config: Config) -> Config:
+    """Return the settings with those of the console, if the database can be read now.
+
+    This needs no running server, and takes no lock.
+    """
+    from hearth.config.stored_settings import apply_stored
+    from hearth.core.operator.stored_settings import decrypt_settings
+    from hearth.store.upgrades.metadata import StoredMetadata
+
+    data, found = config.server.data, [config]
+
+    def read() -> None:
+        # Each engine has errors of its own, and other checks report them.
+        with suppress(Exception):
+            key = (data / "key").read_bytes()
+            metadata = StoredMetadata(data, config.storage.metadata)
+            if not metadata.schema():  # A connection would create a file that is missing.
+                return
+            with metadata.connect() as connection:
+                row = connection.one("SELECT content FROM stored_settings")
+            if row is not None:
+                found.append(apply_stored(config, decrypt_settings(key, bytes(row[0])) or {})[0])
+
+    reader = Thread(target=read, daemon=True)  # A driver that hangs cannot be interrupted.
+    reader.start()
+    reader.join(READ_TIMEOUT_S)
+    return found[-1]
+
+
+@click.group("settings")
+def stored_settings() -> None:
+    """The settings that operators have changed in the console."""
+
+
+@stored_settings.command("list")
+@admin_command
+def list_settings(operator: AdminClient) -> None:
+    """List the stored settings. Secrets are not shown."""
+    found = operator.call("show_server_settings")["settings"]
+    stored = {name: each for name, each in found.items() if each["stored"] or each["fault"]}
+    lines: list[str] = []
+    for name, each in stored.items():
+        if each["fixed"]:
+            lines.append(f"{name} is not used: the settings file or the environment decides it")
+        elif each["fault"]:
+            lines.append(f"{name} is not used: {each['fault']}")
+        else:
+            value = "(secret)" if each["secret"] else json.dumps(each["value"], ensure_ascii=False)
+            lines.append(f"{name} = {value}")
+    operator.show({"settings": stored}, *(lines or ["The console has changed no setting."]))
+
+
+@stored_settings.command("reset")
+@click.argument("names", metavar="NAME…", nargs=-1)
+@click.option("--all", "everything", is_flag=True, help="Reset all settings of the console.")
+@admin_command
+def reset_settings(operator: AdminClient, names: tuple[str, ...], everything: bool) -> None:
+    """Give settings their defaults again. NAME is a section, or SECTION.KEY."""
+    if bool(names) == everything:
+        raise click.UsageError("Name the settings to reset, or give --all.")
+    known = operator.call("show_server_settings")["settings"]
+    chosen: list[str] = [*known] if everything else []
+    for name in names:
+        if not (found := [each for each in known if name in (each, each.partition(".")[0])]):
+            raise click.ClickException(
+                f"The console has no setting {name}; `hearth admin settings list` lists them."
+            )
+        chosen += found
+    operator.call("change_server_settings", {"values": dict.fromkeys(chosen)})
+    reset = [name for name in dict.fromkeys(chosen) if known[name]["stored"]]
+    lines = [f"{name} is reset." for name in reset]
+    if any(known[name]["at_start"] for name in reset):
+        lines.append("Restart the server, so that all of this counts.")
+    operator.show({"reset": reset}, *(lines or ["The console had no value for this."]))

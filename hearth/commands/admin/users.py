@@ -1,0 +1,228 @@
+"""`hearth admin user`: accounts of people. Some commands accept bots too."""
+
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import click
+
+from hearth.commands.admin.client import (
+    AdminClient,
+    admin_command,
+    confirm,
+    pagination_options,
+    pluralize,
+    setup_command,
+    yes_option,
+)
+from hearth.commands.admin.exports import fetch_export
+from hearth.core.users import usernames
+
+
+@click.group()
+def user() -> None:
+    """Accounts of people."""
+
+
+@user.command("create")
+@click.argument("name")
+@click.option("--password-stdin", is_flag=True, help="Read the password from standard input.")
+@click.option("--link", is_flag=True, help="Print a link with which the person sets a password.")
+@setup_command
+def create_user(operator: AdminClient, name: str, password_stdin: bool, link: bool) -> None:
+    """Create an account and print its first token."""
+    if link and password_stdin:
+        raise click.UsageError("Use either --password-stdin or --link, not both.")
+    name = _validate_username(name)
+    password = None
+    if password_stdin:
+        password = _read_password()
+    elif not link:
+        password = click.prompt("Password", hide_input=True, confirmation_prompt=True)
+    created = operator.call("create_user", {"username": name, "password": password})
+    if link:
+        created |= operator.call("create_reset_link", {"user": created["id"]})
+    text = f"Created {created['username']} ({created['id']}). Token: {created['token']}"
+    operator.show(created, text, *([created["link"]] if link else []))
+
+
+def _validate_username(name: str) -> str:
+    """Return a username in lowercase, as the web client sends it. Exit if it is invalid."""
+    normal = usernames.normalize_username(name)
+    problem = usernames.username_problem(normal, by_operator=True)
+    if problem is None:
+        return normal
+    _, code, text = problem
+    if code == "USERNAME_INVALID":
+        raise click.ClickException(f"{name}: {text}")
+    raise click.ClickException(
+        f"{name} is not a valid username. Use 2 to 32 letters from a to z, digits, underscores and"
+        " dots, but no two dots in a row."
+    )
+
+
+def _read_password() -> str:
+    """Read one line from standard input. Windows begins such files with a byte-order mark."""
+    line = sys.stdin.buffer.readline()
+    try:
+        text = line.decode("utf-8-sig").rstrip("\r\n")
+    except UnicodeDecodeError:
+        text = "\0"
+    if "\0" in text:
+        raise click.ClickException("The password on standard input is not UTF-8 text.")
+    return text
+
+
+@user.command("token")
+@click.argument("name", metavar="USER")
+@admin_command
+def create_token(operator: AdminClient, name: str) -> None:
+    """Create another token for a person or bot, and print it."""
+    created = operator.call("create_token", {"user": name})
+    operator.show(created, created["token"])
+
+
+@user.command("reset")
+@click.argument("name", metavar="USER")
+@click.option("--remove-passkeys", is_flag=True, help="Delete the person's passkeys.")
+@click.option("--remove-sso", is_flag=True, help="Unlink the person's accounts at providers.")
+@click.option("--remove-second-factor", is_flag=True, help="Turn off two-factor login.")
+@click.option("--remove-all", is_flag=True, help="All three, the password and the e-mail address.")
+@admin_command
+def reset_user(
+    operator: AdminClient,
+    name: str,
+    remove_passkeys: bool,
+    remove_sso: bool,
+    remove_second_factor: bool,
+    remove_all: bool,
+) -> None:
+    """Print a link that sets a new password. It works once, within a day.
+
+    Each option takes effect at once, and ends all sessions of the account.
+    """
+    remove = {
+        "passkeys": remove_passkeys or remove_all,
+        "identities": remove_sso or remove_all,
+        "second_factor": remove_second_factor or remove_all,
+        "password": remove_all,
+    }
+    if any(remove.values()):
+        created = operator.call("recover_user", {"user": name, "remove": remove})
+    else:
+        created = operator.call("create_reset_link", {"user": name})
+    operator.show(created, created["link"])
+
+
+@user.command("disable")
+@click.argument("name", metavar="USER")
+@admin_command
+def disable_user(operator: AdminClient, name: str) -> None:
+    """Lock an account and end its sessions."""
+    operator.call("suspend_user", {"user": name})
+    operator.show({}, f"{name} can no longer log in.")
+
+
+@user.command("enable")
+@click.argument("name", metavar="USER")
+@admin_command
+def enable_user(operator: AdminClient, name: str) -> None:
+    """Unlock an account that was disabled."""
+    operator.call("restore_user", {"user": name})
+    operator.show({}, f"{name} can log in again.")
+
+
+@user.command("delete")
+@click.argument("name", metavar="USER")
+@click.option("--purge", is_flag=True, help="Also delete all messages of the account.")
+@yes_option
+@admin_command
+def delete_user(operator: AdminClient, name: str, purge: bool, yes: bool) -> None:
+    """Delete a person and their bots, or a bot, permanently."""
+    messages = " and all their messages" if purge else ""
+    confirm(f"Delete {name}{messages}, for good?", yes)
+    operator.call("delete_user", {"user": name, "purge": purge})
+    operator.show({}, f"{name} is deleted.")
+
+
+@user.command("export")
+@click.argument("name", metavar="USER")
+@click.argument("file", type=click.Path(path_type=Path))
+@admin_command
+def export_user(operator: AdminClient, name: str, file: Path) -> None:
+    """Write all data of an account to a new zip file. The operator log records it."""
+    fetch_export(operator, "export_user", {"user": name}, file)
+    operator.show({"file": str(file)}, f"{file} contains the data of {name}.")
+
+
+@user.command("list")
+@pagination_options
+@admin_command
+def list_users(operator: AdminClient, after: int, limit: int) -> None:
+    """List people, by ID."""
+    value = operator.call("list_users", {"after": after, "limit": limit})
+    operator.show_list(value, (f"{u['id']} {u['username']} {u['state']}" for u in value["users"]))
+
+
+@user.command("show")
+@click.argument("name", metavar="USER")
+@admin_command
+def show_user(operator: AdminClient, name: str) -> None:
+    """Show an account, its guilds and its bots."""
+    value = operator.call("show_account", {"user": name})
+    kind = "bot" if value["bot"] else "person"
+    factor = "two-factor login on" if value["mfa"] else "two-factor login off"
+    email = f"e-mail {value['email']}{'' if value['verified'] else ', not confirmed'}"
+    lines = [
+        f"{value['id']} {value['username']}, {kind}, {value['state']},"
+        f" created {value['created_at']}",
+        f"{pluralize(value['sessions'], 'session')}, {factor}",
+        *([email] if value["email"] else []),
+        *_format_login_methods(value.get("ways_in")),
+        *(f"bot {bot}" for bot in value["bots"]),
+        *(
+            f"{'owns' if guild['owner'] else 'is in'} {guild['name']} ({guild['id']})"
+            for guild in value["guilds"]
+        ),
+    ]
+    operator.show_list(value, lines)
+
+
+def _format_login_methods(methods: dict[str, Any] | None) -> Iterator[str]:
+    """Yield a line for each way to log in that is not an ordinary password."""
+    if methods is None:
+        return
+    if not methods["password"]:
+        yield "no password"
+    for each in methods["passkeys"]:
+        note = "" if each["usable"] else f", only for {each['domain']}"
+        yield f"passkey {each['name']}, last used {each['last_used'] or 'never'}{note}"
+    for each in methods["identities"]:
+        note = "" if each["provider"] else ", no longer a provider"
+        yield f"linked to {each['subject']} at {each['issuer']}{note}"
+
+
+@user.command("sessions")
+@click.argument("name", metavar="USER")
+@admin_command
+def list_sessions(operator: AdminClient, name: str) -> None:
+    """List the sessions of an account. `user logout` accepts their IDs."""
+    value = operator.call("list_sessions", {"user": name})
+    operator.show_list(
+        value,
+        (
+            f"{s['id']} {s['os'] or '-'} {s['platform'] or '-'} last used {s['last_used_at']}"
+            for s in value["sessions"]
+        ),
+    )
+
+
+@user.command("logout")
+@click.argument("name", metavar="USER")
+@click.option("--session", metavar="ID", help="End only this session.")
+@admin_command
+def logout_user(operator: AdminClient, name: str, session: str | None) -> None:
+    """End the sessions of an account and revoke their tokens."""
+    value = operator.call("end_sessions", {"user": name, "session": session})
+    operator.show(value, f"Ended {pluralize(value['ended'], 'session')} of {name}.")

@@ -1,0 +1,105 @@
+"""Reads the settings of a command, and explains in one sentence why data cannot be opened."""
+
+import os
+from collections.abc import Generator
+from contextlib import contextmanager
+from pathlib import Path
+
+import click
+from msgspec.structs import replace
+
+from hearth.commands.file_ownership import owner_name
+from hearth.config import Config, ConfigError
+from hearth.config.derived import ConfigValues
+from hearth.config.load import apply_setup_choice, build_config, read_values
+from hearth.config.sections import ConfigSource
+from hearth.store.data_directory import has_data
+from hearth.util.tcp_ports import ALLOW_LOW_PORTS
+
+
+def load_config(config: Path | None, data: str | None, listen: str | None = None) -> Config:
+    """Return the settings, with the options of the command line on top. Exit if one is invalid."""
+    explicit = load_explicit_values(config, data, listen)
+    names = frozenset(f"{section}.{key}" for section, table in explicit.items() for key in table)
+    try:
+        return replace(
+            build_config(apply_setup_choice(explicit)), source=ConfigSource(config, names)
+        )
+    except ConfigError as error:
+        raise click.ClickException(str(error)) from None
+
+
+def load_explicit_values(config: Path | None, data: str | None, listen: str | None) -> ConfigValues:
+    """Return only the settings that the operator has set. Exit if one is invalid."""
+    overrides = {
+        name: text
+        for name, text in (("server.data", data), ("http.listen", listen))
+        if text is not None
+    }
+    try:
+        return read_values(config, given=overrides)
+    except ConfigError as error:
+        raise click.ClickException(str(error)) from None
+
+
+def require_data(config: Config) -> None:
+    """End the command with 1 if no server has ever stored anything in the data directory.
+
+    A node of a cluster may have none, because another node serves.
+    """
+    data = config.server.data
+    if config.cluster.address is not None:
+        return
+    try:
+        found = has_data(data)
+    except PermissionError as error:
+        raise click.ClickException(_permission_denied_message(Path(error.filename))) from None
+    if not found:
+        raise click.ClickException(
+            f"There is no data in {data.absolute()}. Name the server's data directory with"
+            " --data, or its settings with --config."
+        )
+
+
+@contextmanager
+def report_errors(config: Config) -> Generator[None]:
+    """Explain in one sentence why the data cannot be opened or an address not be used, and exit."""
+    # Most commands ask a running server and need none of these modules.
+    from hearth.core.ports.errors import StorageFullError, StorageOpenError
+    from hearth.net.listeners import NoInheritedSocketError
+    from hearth.net.tls.certificate import CertificateError
+    from hearth.store.lock import AlreadyRunningError
+
+    try:
+        yield
+    except (
+        AlreadyRunningError,
+        CertificateError,
+        NoInheritedSocketError,
+        StorageFullError,
+        StorageOpenError,
+    ) as error:
+        raise click.ClickException(str(error)) from None
+    except PermissionError as error:
+        if error.filename in config.http.listen and not error.filename.startswith("unix:"):
+            raise click.ClickException(
+                f"{error.filename}: Permission denied. Only root may open ports below 1024. Choose"
+                f" a higher port, or allow it for all users: {ALLOW_LOW_PORTS}"
+            ) from None
+        if not error.filename:
+            where = ", ".join(config.http.listen)
+            raise click.ClickException(f"{where}: {error.strerror}.") from None
+        raise click.ClickException(
+            _permission_denied_message(Path(os.fsdecode(error.filename)))
+        ) from None
+    except OSError as error:
+        # Errors without a file name come from an address.
+        where = error.filename or ", ".join(config.http.listen)
+        number = error.errno or 0
+        reason = os.strerror(number) if number > 0 else error.strerror or error
+        raise click.ClickException(f"{where}: {reason}.") from None
+
+
+def _permission_denied_message(path: Path) -> str:
+    owner = owner_name(path)
+    return f"{path}: Permission denied. It belongs to {owner}: run the command as {owner} or root."

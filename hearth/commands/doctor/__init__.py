@@ -1,0 +1,1 @@
+"""`hearth doctor`: diagnoses the server and the services that it depends on."""

@@ -1,0 +1,122 @@
+"""The findings of `hearth doctor` about backups, from a look at their place."""
+
+import tempfile
+import time
+from collections.abc import Sequence
+from contextlib import suppress
+from pathlib import Path
+
+from hearth.commands.admin.client import pluralize
+from hearth.commands.backups import with_repository
+from hearth.commands.doctor.files import versioning_warning
+from hearth.commands.doctor.findings import Finding
+from hearth.commands.doctor.server import ServerQueryError, query_server
+from hearth.config import Config
+from hearth.config.backups import BackupsConfig
+from hearth.core.backups.retention import BackupRecord
+from hearth.server.backups.destinations import is_same_disk
+from hearth.store.backups.age import require_public_keys
+from hearth.store.backups.destinations import BucketDestination
+from hearth.store.backups.errors import BACKUP_ERRORS, describe_backup_error
+from hearth.store.backups.repository import BackupRepository, RepositoryListing
+
+DAY_S = 86_400
+
+MAX_BACKUP_AGE_S = 1.5 * DAY_S
+"""Age at which the newest backup shows that a night was missed."""
+
+_SUBJECT = "backups"
+_RUN_HINT = "Run `hearth backups run`, which says what is wrong."
+
+
+def check_backups(config: Config) -> list[Finding]:
+    """Check that the place answers, and that it has a recent and a tested backup."""
+    settings = config.backups
+    if (active := _get_active_destination(config)) != settings.place:
+        return [_report_config_mismatch(active, settings.place)]
+    if settings.place is None:
+        text = "Hearth makes no backups by itself."
+        remedy = "Run `hearth backups key FILE`, and do what it prints. See docs/backups.md."
+        return [Finding(_SUBJECT, "warning", text, remedy, advice="backups")]
+    try:
+        require_public_keys(settings.public_keys)
+        with tempfile.TemporaryDirectory(prefix="hearth-backups-") as work:
+            contents, versioned = with_repository(config, Path(work), _inspect)
+    except BACKUP_ERRORS as error:
+        problem = describe_backup_error(error)
+        return [Finding(_SUBJECT, "trouble", problem.text, problem.remedy)]
+    findings = evaluate_backups(settings, contents.records, time.time())
+    if versioned:
+        findings.append(versioning_warning(_SUBJECT, settings.place))
+    if faults := contents.faults():
+        remedy = "Check the disk there. To give up a backup, delete its file backups/NAME.json."
+        findings.append(Finding(_SUBJECT, "trouble", " ".join(faults), remedy))
+    if settings.place.startswith("/") and is_same_disk(Path(settings.place), config.server.data):
+        text = f"{settings.place} is on the disk of the data. If this disk fails, both are lost."
+        remedy = "Name another disk, a bucket or an SFTP server in place in section [backups]."
+        findings.append(Finding(_SUBJECT, "warning", text, remedy))
+    return findings
+
+
+async def _inspect(repository: BackupRepository) -> tuple[RepositoryListing, bool]:
+    """Return the backups of a place, and whether it keeps old versions of objects."""
+    contents = await repository.list_backups()
+    return contents, isinstance(
+        repository.destination, BucketDestination
+    ) and repository.destination.bucket.versioned
+
+
+def _get_active_destination(config: Config) -> str | None:
+    """Return the place of the running server. If none tells it, return that of the settings."""
+    report = None
+    with suppress(ServerQueryError, OSError):  # The check of the server reports these.
+        report = query_server(config, "report_health")
+    return (report or {}).get("backup_place", config.backups.place)
+
+
+def _report_config_mismatch(active: str | None, configured: str | None) -> Finding:
+    """Report that the running server has another place than the settings of this command."""
+    if active is None:
+        text = f"The running server makes no backups, although these settings name {configured}."
+        remedy = "Restart it with these settings: hearth serve --config FILE"
+        return Finding(_SUBJECT, "trouble", text, remedy)
+    text = (
+        f"The running server sends its backups to {active}. They were not checked, because the"
+        f" settings of this command name {configured or 'no place'}."
+    )
+    remedy = "Name the server's settings with --config. If you have changed them, restart Hearth."
+    return Finding(_SUBJECT, "warning", text, remedy)
+
+
+def evaluate_backups(
+    settings: BackupsConfig, records: Sequence[BackupRecord], wall: float
+) -> list[Finding]:
+    """Judge the age of the newest backup and of the newest test."""
+    if not records:
+        return [Finding(_SUBJECT, "trouble", f"{settings.place} has no backup yet.", _RUN_HINT)]
+    newest = records[-1]
+    text = f"{settings.place} has {pluralize(len(records), 'backup')}. The newest is {newest.name}"
+    if (age_s := wall - newest.made_at.timestamp()) > MAX_BACKUP_AGE_S:
+        text += f", which is {pluralize(round(age_s / DAY_S), 'day')} old."
+        findings = [Finding(_SUBJECT, "trouble" if settings.at else "warning", text, _RUN_HINT)]
+    else:
+        findings = [Finding(_SUBJECT, "ok", f"{text}.")]
+    if newest.damaged:
+        text = f"Files or messages were damaged on the server before the backup: {newest.damaged}."
+        findings.append(Finding(_SUBJECT, "warning", text, "`hearth admin check` names them."))
+    return [*findings, _evaluate_test_restores(settings, records, wall)]
+
+
+def _evaluate_test_restores(
+    settings: BackupsConfig, records: Sequence[BackupRecord], wall: float
+) -> Finding:
+    remedy = "Run: hearth backups test"
+    last = next((record for record in reversed(records) if record.tested_at is not None), None)
+    if last is None:
+        return Finding(_SUBJECT, "warning", "No backup was restored for a test yet.", remedy)
+    if last.faults:
+        text = f"The test restore of {last.name} failed. {' '.join(last.faults)}"
+        return Finding(_SUBJECT, "trouble", text, f"Remove the cause. {remedy}")
+    if 0 < settings.test_days < (wall - last.made_at.timestamp() - MAX_BACKUP_AGE_S) / DAY_S:
+        return Finding(_SUBJECT, "warning", f"No backup since {last.name} was tested.", remedy)
+    return Finding(_SUBJECT, "ok", f"{last.name} was restored for a test, without a fault.")

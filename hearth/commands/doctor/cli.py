@@ -1,0 +1,287 @@
+"""`hearth doctor`: find problems of a server, and say how to solve them."""
+
+import json
+import sys
+import time
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+import click
+
+from hearth.commands.admin.client import pluralize
+from hearth.commands.admin.stored_settings import load_stored_settings
+from hearth.commands.config import load_config, require_data
+from hearth.net.admin_client import send_admin_request
+from hearth.util.text import escape_and_indent
+
+if TYPE_CHECKING:
+    from hearth.commands.doctor.findings import Finding
+    from hearth.config import Config
+    from hearth.core.voice.ports import MediaRoute
+
+_STATE_LABELS = {"ok": "ok", "warning": "look", "trouble": "TROUBLE"}
+
+
+@click.group(invoke_without_command=True)
+@click.option("--config", type=click.Path(path_type=Path), help="Settings file, in TOML.")
+@click.option("--data", help="Data directory of the server. Default: ./data.")
+@click.option("--json", "as_json", is_flag=True, help="Print JSON, for scripts.")
+@click.option(
+    "--timeout",
+    type=click.IntRange(1, 3600),
+    default=10,
+    metavar="SECONDS",
+    help="Time for all checks together. Default: 10.",
+)
+@click.pass_context
+def doctor(
+    context: click.Context, config: Path | None, data: str | None, as_json: bool, timeout: int
+) -> None:
+    """Find problems of a server and of the services that it uses.
+
+    Without a command, this checks everything and exits with 1 if something is wrong. It sends no
+    email and no notification.
+    """
+    if context.invoked_subcommand is not None:
+        given = {"config": config, "data": data, "as_json": as_json}
+        context.default_map = {context.invoked_subcommand: {k: v for k, v in given.items() if v}}
+        return
+    from hearth.commands.doctor.registry import check_all
+
+    settings = load_config(config, data)
+    require_data(settings)
+    found = check_all(settings, timeout)
+    if as_json:
+        named = {"findings": [{"check": name, **each._asdict()} for name, each in found]}
+        _report([each for _, each in found], as_json, named)
+    else:
+        _report([each._replace(subject=name) for name, each in found], as_json)
+
+
+@doctor.command()
+@click.option("--config", type=click.Path(path_type=Path), help="Settings file, in TOML.")
+@click.option("--data", help="Data directory of the server. Default: ./data.")
+@click.option("--json", "as_json", is_flag=True, help="Print JSON, for scripts.")
+def voice(config: Path | None, data: str | None, as_json: bool) -> None:
+    """Check everything that voice needs of a running server. Exits with 1 if something is wrong."""
+    settings = load_config(config, data)
+    require_data(settings)
+    findings, routes = _diagnose_voice(load_stored_settings(settings))
+    shown = [
+        {"protocol": route.protocol, "host": route.host, "port": route.port} for route in routes
+    ]
+    _report(findings, as_json, {"routes": shown})
+
+
+@doctor.command()
+@click.argument("user", metavar="USER")
+@click.option("--config", type=click.Path(path_type=Path), help="Settings file, in TOML.")
+@click.option("--data", help="Data directory of the server. Default: ./data.")
+@click.option("--json", "as_json", is_flag=True, help="Print JSON, for scripts.")
+def push(user: str, config: Path | None, data: str | None, as_json: bool) -> None:
+    """Send a test notification to the devices of a person. Exits with 1 if something is wrong."""
+    from hearth.commands.doctor import findings, push
+
+    settings = load_config(config, data)
+    require_data(settings)
+    own = [*push.check_https(settings), *push.check_account(settings)]
+    call: dict[str, Any] = {"operation": "report_push", "params": {}, "body": {"user": user}}
+    try:
+        response = send_admin_request(settings.server.data / "admin.sock", call)
+    except OSError:
+        text = f"No server is running with the data in {settings.server.data}, so nothing was sent."
+        remedy = (
+            "Start the server, or name its directory with --data or its settings with --config."
+        )
+        _report([findings.Finding("server", "trouble", text, remedy), *own], as_json)
+        return
+    if "error" in response:
+        raise click.ClickException(
+            f"{user}: {response['error'].get('message', 'The call failed.')}"
+        )
+    report = response["value"]
+    contact = push.check_contact(report["contact"])
+    _report([*contact, *own, *push.check_devices(user, report["devices"])], as_json)
+
+
+def _report(
+    findings: "Sequence[Finding]", as_json: bool, extra: Mapping[str, Any] | None = None
+) -> None:
+    """Print the findings, and exit with 1 if there is trouble. `extra` has further JSON fields."""
+    problems = sum(finding.state == "trouble" for finding in findings)
+    if as_json:
+        value: dict[str, Any] = {"ok": not problems, **(extra or {})}
+        value.setdefault("findings", [finding._asdict() for finding in findings])
+        click.echo(json.dumps(value))
+    else:
+        for finding in findings:
+            click.echo(
+                escape_and_indent(
+                    f"{_STATE_LABELS[finding.state]:8}{finding.subject}: {finding.text}"
+                )
+            )
+            if finding.todo:
+                click.echo(escape_and_indent(f"{'':8}→ {finding.todo}"))
+        warnings = sum(finding.state == "warning" for finding in findings)
+        last = f' Check the {pluralize(warnings, "line")} marked "look".' if warnings else ""
+        summaries = {0: "No problems found from here.", 1: "1 problem found."}
+        click.echo(summaries.get(problems, f"{problems} problems found.") + last)
+    if problems:
+        sys.exit(1)
+
+
+@doctor.command()
+@click.option("--config", type=click.Path(path_type=Path), help="Settings file, in TOML.")
+@click.option("--data", help="Data directory of the server. Default: ./data.")
+@click.option("--json", "as_json", is_flag=True, help="Print JSON, for scripts.")
+def database(config: Path | None, data: str | None, as_json: bool) -> None:
+    """Check the PostgreSQL database of the server. Exits with 1 if something is wrong."""
+    from hearth.commands.doctor.postgres import check_database
+
+    settings = load_config(config, data)
+    if settings.storage.metadata is None:
+        require_data(settings)
+    _report(check_database(settings.storage.metadata), as_json)
+
+
+@doctor.command("cluster")
+@click.option("--config", type=click.Path(path_type=Path), help="Settings file, in TOML.")
+@click.option("--data", help="Data directory of this node. Default: ./data.")
+@click.option("--json", "as_json", is_flag=True, help="Print JSON, for scripts.")
+def look_at_cluster(config: Path | None, data: str | None, as_json: bool) -> None:
+    """Check the cluster that this machine belongs to. Exits with 1 if something is wrong."""
+    from hearth.commands.doctor.cluster import check_cluster
+
+    settings = load_config(config, data)
+    if settings.cluster.address is None:
+        require_data(settings)
+    _report(check_cluster(settings), as_json)
+
+
+@doctor.command("messages")
+@click.option("--config", type=click.Path(path_type=Path), help="Settings file, in TOML.")
+@click.option("--data", help="Data directory of the server. Default: ./data.")
+@click.option("--json", "as_json", is_flag=True, help="Print JSON, for scripts.")
+def look_at_messages(config: Path | None, data: str | None, as_json: bool) -> None:
+    """Check the Cassandra keyspace of the server. Exits with 1 if something is wrong."""
+    from hearth.commands.doctor.cassandra import check_messages
+    from hearth.store.messages.backend import read_keyspace_id
+
+    settings = load_config(config, data)
+    if settings.storage.messages is None:
+        require_data(settings)
+    _report(
+        check_messages(settings.storage.messages, read_keyspace_id(settings.server.data)), as_json
+    )
+
+
+@doctor.command()
+@click.option("--config", type=click.Path(path_type=Path), help="Settings file, in TOML.")
+@click.option("--data", help="Data directory of the server. Default: ./data.")
+@click.option("--json", "as_json", is_flag=True, help="Print JSON, for scripts.")
+def counters(config: Path | None, data: str | None, as_json: bool) -> None:
+    """Check the Valkey or Redis of the server. Exits with 1 if something is wrong."""
+    import asyncio
+
+    from hearth.commands.doctor.valkey import check_counters
+
+    settings = load_config(config, data)
+    if settings.storage.counters is None:
+        require_data(settings)
+    _report(asyncio.run(check_counters(settings.storage.counters)), as_json)
+
+
+@doctor.command()
+@click.argument("address")
+@click.option("--config", type=click.Path(path_type=Path), help="Settings file, in TOML.")
+@click.option("--data", help="Data directory of the server. Default: ./data.")
+def mail(address: str, config: Path | None, data: str | None) -> None:
+    """Send a test email to ADDRESS. Exits with 1 and the reason if that fails."""
+    # Only this command needs these modules.
+    import asyncio
+    import logging
+
+    from hearth.core.notifications.email.templates import render_email, truncate_line
+    from hearth.server.notifications.email import create_smtp_client
+
+    settings = load_config(config, data)
+    require_data(settings)
+    settings = load_stored_settings(settings)
+    server = create_smtp_client(settings)
+    if server is None:
+        raise click.ClickException("Mail is off. Set server and sender in section [mail].")
+    logging.disable()  # The command itself tells the reason of a failure.
+    name = truncate_line(settings.server.name)
+    text = f"This is a test mail from {name}. People can get mail from this server now."
+    sent = asyncio.run(server.send(render_email(address, f"Test mail from {name}", [text])))
+    if sent.result != "sent":
+        raise click.ClickException(sent.reason)
+    click.echo(f"{server.endpoint} accepted the mail. Look for it in the inbox and in spam.")
+    if settings.http.public_url is None:
+        click.echo("Set public_url in [http], so that links in mails open on other machines.")
+
+
+@doctor.command()
+@click.option("--config", type=click.Path(path_type=Path), help="Settings file, in TOML.")
+@click.option("--data", help="Data directory of the server. Default: ./data.")
+@click.option("--json", "as_json", is_flag=True, help="Print JSON, for scripts.")
+def sso(config: Path | None, data: str | None, as_json: bool) -> None:
+    """Check the providers for single sign-on. Exits with 1 if something is wrong."""
+    from hearth.commands.doctor.sso import check_sso
+
+    settings = load_config(config, data)
+    if not settings.sso:
+        raise click.ClickException("There is no provider. Add a section [sso.ID] to the settings.")
+    _report(check_sso(settings), as_json)
+
+
+@doctor.command("files")
+@click.option("--config", type=click.Path(path_type=Path), help="Settings file, in TOML.")
+@click.option("--data", help="Data directory of the server. Default: ./data.")
+@click.option("--json", "as_json", is_flag=True, help="Print JSON, for scripts.")
+def look_at_files(config: Path | None, data: str | None, as_json: bool) -> None:
+    """Check the bucket that has the files. Exits with 1 if something is wrong."""
+    # Only this command needs these modules.
+    import logging
+
+    from hearth.commands.config import report_errors
+    from hearth.commands.doctor.files import check_files
+
+    settings = load_config(config, data)
+    if settings.storage.files == "disk":
+        require_data(settings)
+    logging.disable()  # The findings themselves tell the reason of a failure.
+    with report_errors(settings):
+        findings = check_files(settings)
+    _report(findings, as_json)
+
+
+def _diagnose_voice(config: "Config") -> "tuple[Sequence[Finding], Sequence[MediaRoute]]":
+    """Return all findings, and the ways to the media server."""
+    # Only this command needs these modules.
+    from hearth.commands.doctor import findings
+    from hearth.commands.doctor.tls import check_tls
+    from hearth.commands.doctor.voice import check_connectivity
+    from hearth.core.voice.ports import MediaRoute
+
+    now_s = time.time()
+    local = [*findings.check_endpoint(config), *check_tls(config)]
+    call: dict[str, Any] = {"operation": "report_voice", "params": {}, "body": None}
+    try:
+        response = send_admin_request(config.server.data / "admin.sock", call)
+    except OSError:
+        text = f"No server is running with the data in {config.server.data}, so no port was tested."
+        remedy = (
+            "Start the server, or name its directory with --data or its settings with --config."
+        )
+        clock = findings.check_clock(None, int(now_s * 1000), findings.is_clock_synchronized())
+        return [findings.Finding("server", "trouble", text, remedy), *clock, *local], []
+    if "error" in response:
+        raise click.ClickException(str(response["error"].get("message", "The call failed.")))
+    report = response["value"]
+    clock = findings.check_clock(
+        report["newest_ms"], report["wall_ms"], findings.is_clock_synchronized()
+    )
+    routes = [MediaRoute(**route) for route in report["routes"]]
+    return [*check_connectivity(config, report), *clock, *local], routes

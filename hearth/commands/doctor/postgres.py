@@ -1,0 +1,102 @@
+"""The findings of `hearth doctor database`, in plain words."""
+
+import time
+
+from hearth.commands.doctor.findings import Finding
+from hearth.core.ports.errors import StorageOpenError
+from hearth.store.metadata.backends import import_postgres
+
+MAX_CLOCK_SKEW_S = 1.0
+"""Difference between the clocks that causes a warning."""
+
+MIN_FREE_CONNECTIONS = 6
+"""Free connections below which there is a warning: Hearth uses 3, and 1 for a backup."""
+
+_CONNECTIONS_SQL = b"""
+SELECT current_setting('max_connections')::int
+    - current_setting('superuser_reserved_connections')::int
+    - (SELECT count(*) FROM pg_stat_activity WHERE backend_type = 'client backend') + 1,
+    current_setting('max_connections')::int
+"""
+
+_DENIED_TABLES_SQL = b"""
+SELECT DISTINCT relname FROM pg_class, unnest(ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE']) needed
+WHERE relkind = 'r' AND relnamespace = to_regnamespace(quote_ident(current_schema()))
+    AND NOT has_table_privilege(oid, needed)
+ORDER BY relname LIMIT 5
+"""
+
+
+def check_database(address: str | None) -> list[Finding]:
+    """Check the PostgreSQL database of the setting `metadata`."""
+    if address is None:
+        text = "The metadata are in a file of the data directory. No database server is used."
+        return [Finding("database", "ok", text)]
+    try:
+        import_postgres()
+    except StorageOpenError as error:
+        return [Finding("driver", "trouble", str(error))]
+    # The driver is here, so these modules can be imported.
+    import psycopg
+
+    from hearth.store.sql.postgres_claim import find_database_problems
+    from hearth.store.sql.postgres_connection import (
+        connect,
+        describe_database,
+        describe_error,
+        parse_postgres_url,
+    )
+
+    try:
+        parameters = parse_postgres_url(address, "hearth-doctor")
+    except StorageOpenError as error:
+        return [Finding("address", "trouble", str(error))]
+    database = describe_database(parameters)
+    try:
+        connection = connect(parameters)
+    except psycopg.Error as error:
+        text = f"Hearth cannot connect to {database}: {describe_error(error)}."
+        remedy = "Check that the server runs, and compare the address in metadata in [storage]."
+        return [Finding("connection", "trouble", text, remedy)]
+    with connection:
+        started_at = time.time()
+        row = connection.execute(b"SELECT extract(epoch FROM clock_timestamp())::float8").fetchone()
+        elapsed_s = time.time() - started_at
+        text = f"Hearth reaches {database} ({elapsed_s * 1000:.1f} ms)."
+        findings = [Finding("connection", "ok", text)]
+        problems = [
+            Finding("database", "trouble", *each)
+            for each in find_database_problems(connection, parameters)
+        ]
+        if denied := ", ".join(name for (name,) in connection.execute(_DENIED_TABLES_SQL)):
+            text = f"The user may not read and write some tables, such as {denied}."
+            remedy = (
+                "If Hearth created them, give their ownership and all privileges back to its user."
+            )
+            problems.append(Finding("privileges", "warning", text, remedy))
+        version = connection.info.server_version // 10_000
+        text = f"PostgreSQL {version}, the encoding and the rights of the user are as needed."
+        findings += problems or [Finding("database", "ok", text)]
+        assert row is not None
+        findings.append(_check_clock(row[0] - started_at - elapsed_s / 2))
+        row = connection.execute(_CONNECTIONS_SQL).fetchone()
+        assert row is not None
+        findings.append(_check_connections(*row))
+    return findings
+
+
+def _check_clock(ahead_s: float) -> Finding:
+    if abs(ahead_s) < MAX_CLOCK_SKEW_S:
+        return Finding("clock", "ok", "The clocks of both machines agree.")
+    side = "ahead of" if ahead_s > 0 else "behind"
+    text = f"The clock of the database's machine is {abs(ahead_s):.0f} s {side} this one."
+    remedy = "Synchronise the clocks of both machines: timedatectl set-ntp true."
+    return Finding("clock", "warning", text, remedy)
+
+
+def _check_connections(free: int, limit: int) -> Finding:
+    text = f"{max(free, 0)} of {limit} connections are free."
+    if free >= MIN_FREE_CONNECTIONS:
+        return Finding("connections", "ok", text)
+    remedy = "Raise max_connections in postgresql.conf, or end programs that use the server."
+    return Finding("connections", "warning", text, remedy)

@@ -1,0 +1,134 @@
+"""The findings of `hearth doctor` about the server itself: its state, alerts and operators."""
+
+import asyncio
+import time
+from collections.abc import Awaitable, Callable
+from typing import TYPE_CHECKING, Any, TypeVar
+
+import msgspec
+
+from hearth.commands.doctor.findings import Finding, check_clock, is_clock_synchronized
+from hearth.config import Config
+from hearth.config.file_permissions import find_permission_problems
+from hearth.core.ids import created_ms
+from hearth.core.operator.models import alert_object
+from hearth.core.users.auth.models import ACTIVE
+from hearth.net.admin_client import send_admin_request
+from hearth.store.data_directory import require_intact
+
+if TYPE_CHECKING:
+    from hearth.store.metadata import SqlMetadataStore
+
+T = TypeVar("T")
+
+
+class ServerQueryError(Exception):
+    """The server runs, but refuses a call. `check_server` reports this for all checks."""
+
+
+def query_server(config: Config, operation: str) -> dict[str, Any] | None:
+    """Return the value of an operation, or None if no server runs. Raises `ServerQueryError`."""
+    try:
+        response = send_admin_request(config.server.data / "admin.sock", {"operation": operation})
+    except (FileNotFoundError, ConnectionRefusedError):
+        return None
+    if "error" in response:
+        raise ServerQueryError(response["error"].get("message", "The call failed."))
+    return response["value"]
+
+
+def check_server(config: Config) -> list[Finding]:
+    """Check the state of the server, and the permissions of its secrets."""
+    secrets = [Finding("secrets", "warning", *each) for each in find_permission_problems(config)]
+    return [*_check_state(config), *secrets]
+
+
+def _check_state(config: Config) -> list[Finding]:
+    """Check that the server runs and answers. Otherwise, check that its files are whole."""
+    data = config.server.data.resolve()
+    try:
+        report = query_server(config, "report_health")
+    except ServerQueryError as error:
+        text = f"The server does not answer the questions of this command: {error}"
+        remedy = (
+            "If you have installed another version, restart Hearth. Otherwise, look at its log."
+        )
+        return [Finding("server", "trouble", text, remedy)]
+    if report is not None:
+        text = f"Hearth {report['version']} runs on {data}."
+        if config.source.file is not None:
+            text += f" These checks use the settings in {config.source.file.absolute()}."
+        return [Finding("server", "ok", text)]
+    if config.cluster.address is None:
+        require_intact(data, uses_postgres=config.storage.metadata is not None)
+    text = f"No server is running with the data in {data}, so some checks are incomplete."
+    remedy = "Start the server, or name its directory with --data or its settings with --config."
+    return [Finding("server", "warning", text, remedy)]
+
+
+def check_alerts(config: Config) -> list[Finding]:
+    """List the alerts. They are warnings: the check of each subject says how bad it is."""
+    report = query_server(config, "list_alerts")
+    if report is not None:
+        alerts = report["alerts"]
+    elif (stored := _read_offline(config, lambda metadata: metadata.alerts())) is not None:
+        alerts = msgspec.to_builtins([alert_object(each) for each in stored if each.raised_at_ms])
+    else:
+        text = "The stored alerts cannot be read now."
+        return [Finding("alerts", "warning", text, "Start Hearth, and run this command again.")]
+    return [
+        Finding(a["key"], "warning", f"Since {a['since'][:10]}: {a['text']}", a["remedy"])
+        for a in alerts
+    ] or [Finding("alerts", "ok", "There are no alerts.")]
+
+
+def check_operators(config: Config) -> list[Finding]:
+    """Check that somebody gets the alerts."""
+    report = query_server(config, "list_operators")
+    if report is not None:
+        active = [operator for operator in report["operators"] if operator["state"] == "active"]
+        verified = {each["username"]: each["verified"] for each in active}
+    elif (stored := _read_offline(config, lambda metadata: metadata.operators())) is not None:
+        verified = {each.username: each.verified for each in stored if each.disabled == ACTIVE}
+    else:
+        return []
+    if not verified:
+        text = "No active account is an operator, so alerts reach only the log."
+        remedy = "Run `hearth admin operator add USER` with your username."
+        return [Finding("operators", "warning", text, remedy)]
+    text = f"Alerts go to {', '.join(verified)}."
+    if config.mail.server is not None and not any(verified.values()):
+        text += " No operator has a confirmed e-mail address, so no alert is mailed."
+        remedy = "Add an address in your account's settings, and open the link in the mail."
+        return [Finding("operators", "warning", text, remedy)]
+    return [Finding("operators", "ok", text)]
+
+
+def check_time(config: Config) -> list[Finding]:
+    """Check the clock against the stored data, and that the system synchronises it."""
+    report = query_server(config, "report_health")
+    if report is not None:
+        newest_ms = report["newest_ms"]
+    else:
+        newest_ms = created_ms(_read_offline(config, lambda metadata: metadata.greatest_id()) or 0)
+    return check_clock(newest_ms, int(time.time() * 1000), is_clock_synchronized())
+
+
+def _read_offline(config: Config, read: "Callable[[SqlMetadataStore], Awaitable[T]]") -> T | None:
+    """Read the metadata without a server, and without a lock that would keep one from starting.
+
+    Return None if they are away, damaged, or in the form of another version.
+    """
+    from hearth.store.metadata.backends import open_metadata_readonly
+
+    async def work() -> T:
+        metadata = await open_metadata_readonly(config.server.data, config.storage.metadata)
+        try:
+            return await read(metadata)
+        finally:
+            await metadata.close()
+
+    try:
+        return asyncio.run(work())
+    except Exception:  # noqa: BLE001 - each engine has errors of its own.
+        return None

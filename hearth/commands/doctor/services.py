@@ -1,0 +1,89 @@
+"""The findings of `hearth doctor` about email, push and the storage servers that are in use."""
+
+import asyncio
+
+from hearth.commands.doctor import push
+from hearth.commands.doctor.findings import Finding
+from hearth.config import Config
+
+
+def check_mail(config: Config) -> list[Finding]:
+    """Connect to the mail server and log in, without an email."""
+    if config.mail.server is None:
+        text = "Mail is off, so nobody gets alerts or a link for a new password by mail."
+        remedy = "Set server and sender in section [mail]."
+        return [Finding("mail", "warning", text, remedy, advice="mail")]
+    from hearth.server.notifications.email import create_smtp_client
+
+    server = create_smtp_client(config)
+    assert server is not None
+    test = "`hearth doctor mail ADDRESS` sends a test mail."
+    if fault := asyncio.run(server.check()):
+        return [Finding("mail", "trouble", fault, f"After the change, {test}")]
+    what = "the connection" if config.mail.user is None else "the log-in"
+    findings = [Finding("mail", "ok", f"{server.endpoint} accepts {what}. {test}")]
+    if config.http.public_url is None:
+        text = "Links in mails may not open on other machines."
+        findings.append(Finding("links", "warning", text, "Set public_url in [http]."))
+    return findings
+
+
+def check_push(config: Config) -> list[Finding]:
+    """Check the settings that notifications need, without a notification.
+
+    The check of the certificate reports missing HTTPS.
+    """
+    from hearth.server.notifications.push import get_push_contact
+
+    contact = push.check_contact(get_push_contact(config))
+    return [*contact, *push.check_account(config)]
+
+
+def check_postgres(config: Config) -> list[Finding]:
+    """Check the PostgreSQL database, if there is one."""
+    if config.storage.metadata is None:
+        return []
+    from hearth.commands.doctor.postgres import check_database
+
+    return check_database(config.storage.metadata)
+
+
+def check_cassandra(config: Config) -> list[Finding]:
+    """Check the Cassandra keyspace, if there is one."""
+    if config.storage.messages is None:
+        return []
+    from hearth.commands.doctor.cassandra import check_messages
+    from hearth.store.messages.backend import read_keyspace_id
+
+    known = read_keyspace_id(config.server.data)
+    findings = check_messages(config.storage.messages, known)
+    # A node without the role `jobs` keeps no messages, so no keyspace belongs to its directory.
+    has_none = config.cluster.address is not None and not known
+    return [finding for finding in findings if not (has_none and finding.subject == "owner")]
+
+
+def check_valkey(config: Config) -> list[Finding]:
+    """Check Valkey or Redis, if there is one."""
+    if config.storage.counters is None:
+        return []
+    from hearth.commands.doctor.valkey import check_counters
+
+    return asyncio.run(check_counters(config.storage.counters))
+
+
+def check_bucket(config: Config) -> list[Finding]:
+    """Check the bucket, if there is one."""
+    if config.storage.files == "disk":
+        return []
+    from hearth.commands.doctor.files import check_files
+
+    return check_files(config)
+
+
+def check_nodes(config: Config) -> list[Finding]:
+    """Check the cluster, if this machine is a node of one."""
+    if config.cluster.address is None:
+        return []
+    from hearth.commands.doctor.cluster import check_cluster
+
+    return check_cluster(config)

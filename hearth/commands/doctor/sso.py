@@ -1,0 +1,64 @@
+"""Checks of the providers for single sign-on."""
+
+import asyncio
+import secrets
+
+from hearth.actions.users.auth.sso import redirect_uri
+from hearth.commands.doctor.findings import Finding
+from hearth.config import Config
+from hearth.core.retry import FailureKind
+from hearth.core.users.auth.ports import SsoAuthRequest, SsoProviderError
+from hearth.net.outbound.oidc import ALGORITHMS, OidcClient, filter_signing_keys
+from hearth.net.outbound.oidc_errors import classify_token_error, describe_token_error
+from hearth.server.runtime_settings import build_runtime_settings
+from hearth.server.sso import create_sso_providers
+from hearth.util.clock import SystemClock
+
+
+def check_sso(config: Config) -> list[Finding]:
+    """Return the findings about each provider in the settings; none if there is no provider."""
+    providers = create_sso_providers(config, SystemClock())
+    origin = build_runtime_settings(config, b"").origin
+    findings: list[Finding] = []
+    if providers and config.http.public_url is None:
+        text = f"public_url is not set, so providers send people back to {origin}."
+        remedy = "Set public_url in [http] to the address that people open."
+        findings.append(Finding("sso", "warning", text, remedy))
+    for id, provider in providers.items():
+        findings += asyncio.run(_check_provider(id, provider, redirect_uri(origin, id)))
+    return findings
+
+
+async def _check_provider(id: str, provider: OidcClient, callback_url: str) -> list[Finding]:
+    subject, section = f"sso {id}", f"[sso.{id}]"
+    random = secrets.token_urlsafe(48)
+    visit = SsoAuthRequest(
+        redirect_uri=callback_url, state="", nonce="", verifier=random, began_s=0
+    )
+    try:
+        discovery = await provider.discover()
+        keys = filter_signing_keys(await provider.fetch_keys())
+        # Providers check the client before the code, so a made-up code tests the secret.
+        status, response = await provider.request_tokens(visit, random)
+    except SsoProviderError as error:
+        remedy = f"Check issuer in {section}, and that this machine can reach the provider."
+        return [Finding(subject, "trouble", str(error), remedy)]
+    findings = [Finding(subject, "ok", f"{provider.issuer} answers.")]
+    algorithms = discovery.id_token_signing_alg_values_supported or ALGORITHMS
+    if not keys or not {*algorithms} & {*ALGORITHMS}:
+        text = "The provider has no key for RS256, ES256 or a related algorithm."
+        findings.append(Finding(subject, "trouble", text, "Choose such a key for this client."))
+    if "S256" not in (discovery.code_challenge_methods_supported or ()):
+        text = "The provider does not say that it checks PKCE. Log-ins can work without it."
+        remedy = "Turn on PKCE with S256 for this client, if the provider has it."
+        findings.append(Finding(subject, "warning", text, remedy))
+    problem = describe_token_error(status, response)
+    remedy = f"Compare client_id and client_secret in {section} with the provider's."
+    if classify_token_error(status, response) is FailureKind.OPERATOR:
+        text = f"The provider refuses this client. It answers: {problem}."
+        findings.append(Finding(subject, "trouble", text, remedy))
+    elif problem != "invalid_grant":
+        text = f"The client could not be tested. The provider answers: {problem}."
+        findings.append(Finding(subject, "warning", text, remedy))
+    text = f"The provider must allow this redirect address: {callback_url}"
+    return [*findings, Finding(subject, "ok", text)]

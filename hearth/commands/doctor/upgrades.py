@@ -1,0 +1,89 @@
+"""The checks of `hearth doctor` for versions: program, data, the way back, and newer releases."""
+
+import asyncio
+
+from hearth import __version__
+from hearth.commands.doctor.findings import Finding
+from hearth.commands.upgrades.rollback import format_time
+from hearth.config import Config
+from hearth.core.operator.versions import version_key
+from hearth.core.ports.errors import StorageFullError, StorageOpenError
+from hearth.net.outbound.releases import ReleaseFetchError, fetch_latest_version
+from hearth.server.upgrades.installation import get_executable, upgrade_instructions
+from hearth.server.upgrades.migration import DAY_S, format_update_notice, preflight_upgrade
+from hearth.server.upgrades.releases import get_release_route
+from hearth.store.upgrades import snapshot
+from hearth.store.upgrades.executable import Executable
+from hearth.store.upgrades.metadata import StoredMetadata, known_schema
+
+_SUBJECT = "versions"
+
+
+def check_versions(config: Config) -> list[Finding]:
+    """Check that this program fits the data, and whether there is a newer one."""
+    return [_check_release(config), *_check_data(config), *_check_leftovers(config)]
+
+
+def _check_release(config: Config) -> Finding:
+    url = config.updates.url
+    if url is None:
+        text = f"This is Hearth {__version__}. Without url in [updates], it looks for no newer one."
+        return Finding(_SUBJECT, "ok", text)
+    try:
+        newest = asyncio.run(fetch_latest_version(url, get_release_route(config)))
+    except ReleaseFetchError as error:
+        return Finding(
+            _SUBJECT, "warning", str(error), "Open the address, and correct the setting."
+        )
+    if version_key(newest) > version_key(__version__):
+        return Finding(_SUBJECT, "warning", format_update_notice(newest), upgrade_instructions())
+    return Finding(_SUBJECT, "ok", f"This is Hearth {__version__}, and there is no newer release.")
+
+
+def _check_data(config: Config) -> list[Finding]:
+    data = config.server.data
+    if (data / snapshot.ROLLBACK_DIR).exists():
+        text = "A rollback was interrupted, so no server can start."
+        return [Finding(_SUBJECT, "trouble", text, "Complete it with: hearth rollback")]
+    try:
+        schema = StoredMetadata(data, config.storage.metadata).schema()
+        preflight_upgrade(config)
+    except StorageFullError as error:
+        return [Finding(_SUBJECT, "trouble", str(error), "Do this before you restart Hearth.")]
+    except (StorageOpenError, OSError) as error:
+        text = f"The version of the data is unknown. {error}"
+        return [Finding(_SUBJECT, "warning", text, "Solve this, and run the command again.")]
+    if not schema <= known_schema():
+        text = "A newer version has changed the data, so this one cannot open them."
+        remedy = "Start the newer version, or run `hearth rollback`."
+        return [Finding(_SUBJECT, "trouble", text, remedy)]
+    if schema and schema != known_schema():
+        text = "The data are from an earlier version. The next start changes their form."
+        if config.updates.snapshot:
+            return [Finding(_SUBJECT, "ok", f"{text} It makes a snapshot first.")]
+        remedy = "Run `hearth admin backup` with the earlier version first."
+        return [Finding(_SUBJECT, "warning", f"{text} It makes no snapshot.", remedy)]
+    previous = None if (path := get_executable()) is None else Executable(path).previous()
+    if previous is not None and schema <= previous.schema:
+        text = f"`hearth rollback` can return to version {previous.version}, and keeps all data."
+        return [Finding(_SUBJECT, "ok", text)]
+    upgrade = snapshot.read_last_upgrade(data)
+    if upgrade is None or upgrade.after != schema:
+        return []
+    end = format_time(upgrade.wall + config.updates.snapshot_days * DAY_S)
+    text = f"`hearth rollback` can return to the data of {format_time(upgrade.wall)}, until {end}."
+    return [Finding(_SUBJECT, "ok", text)]
+
+
+def _check_leftovers(config: Config) -> list[Finding]:
+    return [
+        Finding(
+            _SUBJECT,
+            "warning",
+            f"{path} has data from before a rollback, also what people have deleted since.",
+            "Delete this folder when you no longer need it.",
+        )
+        for path in sorted(
+            (config.server.data / snapshot.UPGRADES_DIR).glob(f"{snapshot.ROLLED_BACK_PREFIX}*")
+        )
+    ]

@@ -1,0 +1,99 @@
+"""Lets root run commands on data that belongs to the server's user.
+
+Files that root creates in the data directory would be closed to the server. So they are handed over
+to the owner of the directory.
+"""
+
+import os
+import pwd
+import time
+from collections.abc import Generator
+from contextlib import contextmanager, suppress
+from pathlib import Path
+from stat import S_ISREG
+
+ROOT_UID = 0
+
+_MTIME_TOLERANCE_NS = 1_000_000_000
+"""Tolerance for file systems that store coarse times."""
+
+
+@contextmanager
+def preserve_ownership(data: Path, source: Path | None = None) -> Generator[None]:
+    """Hand over what root creates in `data` during the block.
+
+    The owner of a new directory is that of the directory above it, or, if this is root, that of
+    `source`.
+    """
+    if os.geteuid() != ROOT_UID:
+        yield
+        return
+    uid, gid = _get_owner(data)
+    if uid == ROOT_UID and source is not None and not data.exists():
+        uid, gid = _get_owner(source)
+    started_ns = time.time_ns() - _MTIME_TOLERANCE_NS
+    try:
+        yield
+    finally:
+        if uid != ROOT_UID and data.exists():
+            folder = os.open(data, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
+            try:
+                _chown_tree(folder, uid, gid, started_ns)
+            finally:
+                os.close(folder)
+
+
+def owner_name(path: Path) -> str:
+    """Return the name of the user who owns `path`, or the nearest directory above it."""
+    uid, _ = _get_owner(path)
+    try:
+        return pwd.getpwuid(uid).pw_name
+    except KeyError:
+        return f"the user {uid}"
+
+
+def _get_owner(path: Path) -> tuple[int, int]:
+    for each in (path.absolute(), *path.absolute().parents):
+        with suppress(OSError):
+            status = each.stat()
+            return status.st_uid, status.st_gid
+    return os.geteuid(), os.getegid()
+
+
+def _chown_tree(folder: int, uid: int, gid: int, started_ns: int) -> None:
+    """Give root's files in the open directory `folder` and below to a user.
+
+    A directory whose time is older than `started_ns` has no new files, so only its directories are
+    looked at. Links are never followed: their owner could point them at files of the system.
+    """
+    status = os.fstat(folder)
+    if status.st_uid == ROOT_UID:
+        os.fchown(folder, uid, gid)
+    changed = status.st_mtime_ns >= started_ns
+    with os.scandir(folder) as entries:
+        for entry in entries:
+            if entry.name == "lost+found":  # It belongs to the file system.
+                continue
+            with suppress(FileNotFoundError):  # Deleted meanwhile.
+                if entry.is_dir(follow_symlinks=False):
+                    with _open_nofollow(entry.name, os.O_DIRECTORY, folder) as inner:
+                        _chown_tree(inner, uid, gid, started_ns)
+                elif changed and _is_owned_by_root(entry.stat(follow_symlinks=False)):
+                    with _open_nofollow(entry.name, os.O_NONBLOCK, folder) as file:
+                        if _is_owned_by_root(os.fstat(file)):
+                            os.fchown(file, uid, gid)
+
+
+def _is_owned_by_root(status: os.stat_result) -> bool:
+    """Return whether this is a file of root without another name, which may belong elsewhere."""
+    return status.st_uid == ROOT_UID and status.st_nlink == 1 and S_ISREG(status.st_mode)
+
+
+@contextmanager
+def _open_nofollow(name: str, flags: int, folder: int) -> Generator[int]:
+    """Open an entry of a directory, but no link."""
+    file = os.open(name, os.O_RDONLY | os.O_NOFOLLOW | os.O_CLOEXEC | flags, dir_fd=folder)
+    try:
+        yield file
+    finally:
+        os.close(file)

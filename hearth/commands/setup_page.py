@@ -1,0 +1,112 @@
+"""`hearth serve` on a new server: decides whether it has a setup page, and prints its link."""
+
+import os
+from collections.abc import Callable
+from contextlib import suppress
+from functools import partial
+from urllib.parse import urlsplit
+
+import click
+from msgspec.structs import replace
+
+from hearth.config import Config
+from hearth.config.derived import SETUP_CHOICE_FILE, ConfigValues, is_network_unconfigured
+from hearth.store.data_directory import has_data
+from hearth.util.addresses import LOOPBACK
+from hearth.util.hosts import format_host_port, is_private
+
+SETUP_PENDING_FILE = "setup.pending"
+"""File in the data directory from the first start with a setup page until the first account."""
+
+
+def should_offer_setup(config: Config, explicit: ConfigValues) -> bool:
+    """Return whether this start has a setup page. `explicit` are the settings of the operator.
+
+    The page opens a port to other machines. A server that an earlier version has run, or whose
+    settings name its addresses, never gets it.
+    """
+    data, storage = config.server.data, config.storage
+    inherits = os.environ.get("LISTEN_PID") == str(os.getpid())
+    if not config.setup.enabled or inherits or not is_network_unconfigured(explicit):
+        return False
+    if (data / SETUP_PENDING_FILE).exists():
+        return True
+    # A database elsewhere can have data that this directory knows nothing of.
+    return not has_data(data) and storage.metadata is None and storage.messages is None
+
+
+def serve_with_setup(
+    read: Callable[[], Config], ready: Callable[[str], None], claim: Callable[[str], None]
+) -> int:
+    """Serve until SIGTERM or SIGINT; return the exit code.
+
+    After each choice, continue with the settings of `read`. Of several workers, only the first one
+    runs until the page has closed.
+    """
+    from hearth.commands.workers import get_worker_count, serve_with_workers
+    from hearth.server.run import StopSignal, run, serve
+    from hearth.server.tls.setup_page import SetupPage
+    from hearth.server.workers.supervisor import EXIT_RESTART, Worker
+
+    first, code = True, EXIT_RESTART
+
+    def ready_again(address: str) -> None:
+        with suppress(BrokenPipeError):  # A script may have read the first line only.
+            ready(address)
+
+    def serve_once(config: Config, worker: Worker | None = None) -> int:
+        stops: list[StopSignal] = []
+
+        async def main() -> None:
+            stops.append(stop := StopSignal(worker))
+            closed = (lambda: None) if worker is None else worker.signal_ready
+            setup = SetupPage(
+                config,
+                config.server.data / SETUP_PENDING_FILE,
+                _print_setup_link if first else None,
+                closed,
+            )
+            on_ready = ready if first else ready_again
+            await serve(config, on_ready, claim, worker, stop=stop, setup=setup)
+
+        run(main)
+        return EXIT_RESTART if stops[0].should_reopen else 0
+
+    while code == EXIT_RESTART:
+        config = _settings_for_setup(read())
+        if first:
+            config.server.data.mkdir(mode=0o700, parents=True, exist_ok=True)
+            (config.server.data / SETUP_PENDING_FILE).touch(0o600)
+        if (count := get_worker_count(config)) == 1:
+            code = serve_once(config)
+        else:
+            code = serve_with_workers(config, count, ready, claim, partial(serve_once, config))
+        first = False
+    return code
+
+
+def _settings_for_setup(config: Config) -> Config:
+    """Return the settings with the address that a server has until a choice is made."""
+    if (config.server.data / SETUP_CHOICE_FILE).exists():
+        return config
+    loopback = (format_host_port(LOOPBACK, config.setup.port),)
+    return replace(config, http=replace(config.http, listen=loopback))
+
+
+def _print_setup_link(page: str, claim: str) -> None:
+    """Print the link to the setup page, and the same code as a claim link."""
+    lines = ["", "Set up your server with this link. It is valid for a day:", "", f"    {page}", ""]
+    host = urlsplit(page).hostname or LOOPBACK
+    if host != LOOPBACK:
+        lines.append("It also works from another device.")
+        if is_private(host):
+            lines[-1] += f" From another network, replace {host} with the public address."
+    else:
+        lines.append(
+            "It works on this machine only. For other devices, connect this machine to their"
+            " network and restart, or set [setup] host to its address."
+        )
+    if urlsplit(claim).hostname == LOOPBACK:
+        lines.append(f"To try Hearth on this machine only, create your account here: {claim}")
+    # Scripts read standard output, and the log is kept, so the link goes to neither.
+    click.echo("\n".join([*lines, ""]), err=True)

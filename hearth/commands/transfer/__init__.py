@@ -1,0 +1,1 @@
+"""`hearth move`, `files copy` and `messages copy`: transfers between storage backends."""

@@ -1,0 +1,180 @@
+"""`hearth files`: copies the files of a server from its disk to a bucket or back."""
+
+import os
+import sys
+from contextlib import AsyncExitStack, ExitStack, suppress
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import click
+
+from hearth.commands.admin.client import format_size, pluralize
+from hearth.commands.config import load_config, report_errors, require_data
+from hearth.commands.file_ownership import preserve_ownership
+from hearth.config import Config, ConfigError, load
+
+if TYPE_CHECKING:
+    from hearth.store.transfer.files import FileCopyResult
+
+DISK = "disk"
+
+
+@click.group()
+def files() -> None:
+    """Move images and files to a bucket, or back to the disk."""
+
+
+@files.command()
+@click.option("--to", required=True, metavar="PLACE", help="disk, or s3://BUCKET/PREFIX.")
+@click.option("--config", type=click.Path(path_type=Path), help="Settings file, in TOML.")
+@click.option("--data", help="Data directory of the server. Default: ./data.")
+@click.option("--without-damaged", is_flag=True, help="Leave out damaged files, and name them.")
+def copy(to: str, config: Path | None, data: str | None, without_damaged: bool) -> None:
+    """Copy all files to another place, and compare every copy with its hash.
+
+    The server can run meanwhile. Then change its settings and restart it: it copies the rest.
+    """
+    # Only this command needs these modules.
+    import asyncio
+
+    from hearth.store.files.bucket_claim import read_bucket_claim
+    from hearth.store.lock import AlreadyRunningError, lock_directory
+    from hearth.store.transfer.file_state import get_active_transfer, lock_backend, try_lock_copy
+    from hearth.store.transfer.state import clear_file_transfer
+
+    settings = load_config(config, data)
+    require_data(settings)
+    _validate_backend(to)
+    folder = settings.server.data
+    with report_errors(settings), preserve_ownership(folder), ExitStack() as stack:
+        is_stopped = False
+        with suppress(AlreadyRunningError):
+            stack.callback(os.close, lock_directory(folder))
+            is_stopped = True
+        # In this order, because a running server writes down its new place before its move ends.
+        transfer, known = get_active_transfer(folder), read_bucket_claim(folder)
+        current = DISK if known is None else known.place
+        if transfer is not None and ((current := transfer.other(to)) is None or not is_stopped):
+            raise click.ClickException(
+                f"The files are moving from {transfer.source} to {transfer.target}. The running server"
+                " finishes this by itself, and then logs: files moved."
+            )
+        if to != current:
+            stack.callback(os.close, descriptor := lock_backend(folder, current))
+            if not try_lock_copy(descriptor):
+                raise click.ClickException("Another `hearth files copy` is running.")
+            _print_result(asyncio.run(_copy(settings, current, to)), current, to, without_damaged)
+            clear_file_transfer(folder)
+        if not is_stopped:
+            click.echo(asyncio.run(_prepare(settings, current, to)))
+            return
+        asyncio.run(_finish(settings, to))
+    if settings.storage.files == to:
+        click.echo("Start the server.")
+    else:
+        click.echo(f'Set files = "{to}" in section [storage], and start the server.')
+
+
+def _validate_backend(to: str) -> None:
+    """Exit if `to` is no valid place."""
+    keys = {"storage.s3_key_id": "x", "storage.s3_secret": "x"}
+    try:
+        load(None, {}, {"storage.files": to, **keys})
+    except ConfigError as error:
+        raise click.ClickException(
+            str(error).replace("files in section [storage]", "--to")
+        ) from None
+
+
+async def _copy(config: Config, current: str, to: str) -> "FileCopyResult":
+    from hearth.server.storage.file_transfer import open_endpoint
+    from hearth.store.transfer.files import copy_files
+
+    def on_progress(folders: int, result: "FileCopyResult") -> None:
+        if sys.stderr.isatty():
+            click.echo(
+                f"\r{folders * 100 // 256} % {pluralize(result.files, 'file')} ", err=True, nl=False
+            )
+
+    async with AsyncExitStack() as stack:
+        source, target = open_endpoint(config, current), open_endpoint(config, to, stack)
+        return await copy_files(source, target, to, config.server.data, on_progress)
+
+
+def _print_result(result: "FileCopyResult", current: str, to: str, without_damaged: bool) -> None:
+    """Print what was copied. Exit if a file is damaged."""
+    click.echo(
+        f"{pluralize(result.files, 'file')} ({format_size(result.bytes)}) in {to} compared with the hashes."
+        f" Copied now: {result.new}."
+    )
+    for name in result.damaged:
+        click.echo(f"File {name} is damaged in {current} and was not copied.")
+    if result.damaged and not without_damaged:
+        raise click.ClickException("--without-damaged goes on without these files.")
+
+
+async def _prepare(config: Config, current: str, to: str) -> str:
+    """Let the running server continue with the new place, if it can. Return what to do next."""
+    from hearth.server.storage.files import get_bucket_location
+    from hearth.store.files.bucket import S3Bucket
+    from hearth.store.files.bucket_claim import (
+        claim_bucket,
+        get_or_create_claim,
+        save_inactive_claim,
+    )
+    from hearth.store.transfer.file_state import FileTransfer, prepare_transfer
+
+    data, stop = config.server.data, "Stop it and run the command again, to finish."
+    if config.cluster.address is not None:
+        return f"The server is running as part of a cluster. {stop}"
+    if to != DISK:
+        claim = get_or_create_claim(data, to)
+        if to != current:
+            save_inactive_claim(
+                data, claim
+            )  # First, so that the bucket is still ours after a crash.
+        if not await claim_bucket(S3Bucket(get_bucket_location(config.storage, to)), claim.owner):
+            return f"Another server has used {to}, and this server is running. {stop}"
+    if to == current:
+        return f"The files are in {to}. Nothing is left to do."
+    prepare_transfer(data, FileTransfer(current, to))
+    return (
+        f'Set files = "{to}" in section [storage], keep the key of the bucket there, and restart'
+        " the server. With several workers, SIGHUP is enough. The server then copies the rest."
+    )
+
+
+async def _finish(config: Config, to: str) -> None:
+    """Remember the new place, so that the next start expects it in the settings."""
+    from hearth.server.storage.files import get_bucket_location
+    from hearth.store.files.bucket import S3Bucket
+    from hearth.store.files.bucket_claim import (
+        claim_bucket,
+        deactivate_bucket_claim,
+        delete_bucket_claims,
+        new_bucket_claim,
+        read_bucket_claim,
+        save_bucket_claim,
+        save_inactive_claim,
+    )
+    from hearth.store.transfer.file_state import end_transfer
+    from hearth.store.transfer.files import reset_copy_state
+
+    data = config.server.data
+    if to == DISK:
+        if (known := read_bucket_claim(data)) is not None:
+            deactivate_bucket_claim(
+                data
+            )  # First, so that the bucket never counts alone after a move.
+        end_transfer(data)
+        delete_bucket_claims(data)
+        if known is not None:
+            save_inactive_claim(data, known)
+    else:
+        claim = new_bucket_claim(to)
+        await claim_bucket(
+            S3Bucket(get_bucket_location(config.storage, to)), claim.owner, force=True
+        )
+        save_bucket_claim(data, claim)
+        end_transfer(data)
+    reset_copy_state(data)

@@ -1,0 +1,101 @@
+"""`hearth messages`: moves the messages of a server into a Cassandra keyspace or back."""
+
+import os
+import sys
+from pathlib import Path
+
+import click
+
+from hearth.commands.admin.client import pluralize
+from hearth.commands.config import load_config, report_errors, require_data
+from hearth.commands.file_ownership import preserve_ownership
+from hearth.config import ConfigError, load
+
+DISK, CASSANDRA = "disk", "cassandra"
+
+
+@click.group()
+def messages() -> None:
+    """Move messages to a Cassandra keyspace, or back to the disk."""
+
+
+@messages.command()
+@click.option(
+    "--to",
+    required=True,
+    metavar="PLACE",
+    help="disk, cassandra for the address in the settings, or an address.",
+)
+@click.option("--config", type=click.Path(path_type=Path), help="Settings file, in TOML.")
+@click.option("--data", help="Data directory of the server. Default: ./data.")
+def copy(to: str, config: Path | None, data: str | None) -> None:
+    """Copy all messages to another place, and compare both by hash. Stop the server first.
+
+    An interrupted copy continues when the command is run again.
+    """
+    # Only this command needs these modules.
+    from hearth.store.lock import lock_directory
+    from hearth.store.messages.backend import (
+        read_keyspace_id,
+        transfer_to_cassandra,
+        transfer_to_disk,
+    )
+
+    settings = load_config(config, data)
+    require_data(settings)
+    folder, map_size_bytes = settings.server.data, settings.storage.map_size_bytes
+    if to == CASSANDRA:
+        if settings.storage.messages is None:
+            raise click.ClickException(
+                "Set messages in section [storage] to the address of the keyspace, and name the"
+                " settings with --config."
+            )
+        to = settings.storage.messages
+    elif to != DISK:
+        _validate_backend(to)
+
+    def on_progress(count: int) -> None:
+        if sys.stderr.isatty():
+            click.echo(f"\r{pluralize(count, 'message')} ", err=True, nl=False)
+
+    with report_errors(settings), preserve_ownership(folder):
+        descriptor = lock_directory(folder)
+        try:
+            if bool(read_keyspace_id(folder)) is (to != DISK):
+                where = "on this disk" if to == DISK else "in Cassandra"
+                click.echo(f"The messages are {where} already.")
+                return
+            if to == DISK and settings.cluster.address is not None:
+                raise click.ClickException(
+                    "Other machines use the messages in Cassandra. Stop Hearth on all machines,"
+                    " remove section [cluster] from the settings, and repeat the command."
+                )
+            if to != DISK:
+                result = transfer_to_cassandra(folder, to, map_size_bytes, on_progress)
+            elif settings.storage.messages is None:
+                raise click.ClickException(
+                    "Name the settings of the server with --config. Their messages in section"
+                    " [storage] has the address of the keyspace."
+                )
+            else:
+                result = transfer_to_disk(folder, settings.storage.messages, map_size_bytes)
+        finally:
+            os.close(descriptor)
+    click.echo(
+        f"{pluralize(result.messages, 'message')} copied. Hash of the content: {result.hash}"
+    )
+    if to == DISK:
+        click.echo("Remove messages from section [storage], and start the server.")
+    elif settings.storage.messages == to:
+        click.echo("Start the server.")
+    else:
+        click.echo("Set messages in section [storage] to this address, and start the server.")
+
+
+def _validate_backend(to: str) -> None:
+    """Exit if `to` is no valid address."""
+    try:
+        load(None, {}, {"storage.messages": to})
+    except ConfigError as error:
+        text = str(error).replace("messages in section [storage]", "--to")
+        raise click.ClickException(text) from None

@@ -1,0 +1,354 @@
+"""The steps of `hearth move`: prepare the new places, copy, and compare."""
+
+import asyncio
+import hashlib
+import secrets
+import sys
+import time
+from contextlib import ExitStack, closing
+from typing import TYPE_CHECKING
+
+import click
+import msgspec
+from msgspec import Struct
+
+from hearth.commands.admin.client import pluralize
+from hearth.config import Config
+from hearth.core.ports.errors import StorageOpenError, StorageUnavailableError
+from hearth.server.storage.files import get_bucket_location
+from hearth.store.data_directory import CASSANDRA_ID_FILE, POSTGRES_ID_FILE, require_intact
+from hearth.store.filesystem import FileCopier
+from hearth.store.free_space import disk_full_error, free_bytes
+from hearth.store.messages.backend import read_keyspace_id, require_driver
+from hearth.store.transfer.file_state import DISK
+from hearth.store.transfer.state import PRE_TRANSFER_DIR, TRANSFER_DIR, write_atomic
+
+if TYPE_CHECKING:
+    from hearth.store.transfer.files import TransferEndpoint
+    from hearth.store.transfer.messages import LogTransfer
+
+_PROGRESS_INTERVAL_S = 0.2
+"""Seconds between two updates of the progress."""
+
+
+class TransferComparison(Struct, frozen=True):
+    """How many things of one kind there are, and their hash before and after the move."""
+
+    name: str
+    count: int
+    before: str
+    after: str
+
+
+class ProgressLine:
+    """A line on the terminal with the present step and the time that it still needs."""
+
+    def __init__(self) -> None:
+        self._step = ""
+        self._started_at = self._first = self._printed_at = 0.0
+
+    def __call__(self, step: str, fraction: float) -> None:
+        """Show that `fraction` of a step is complete, from 0 to 1."""
+        now = time.monotonic()
+        if step != self._step:
+            self._step, self._started_at, self._first, self._printed_at = step, now, fraction, 0.0
+        if not sys.stderr.isatty() or now < self._printed_at + _PROGRESS_INTERVAL_S:
+            return
+        self._printed_at = now
+        done = fraction - self._first
+        left = ""
+        if done > 0:
+            seconds = (now - self._started_at) * (1 - fraction) / done
+            left = f", {seconds / 60:.0f} min left" if seconds > 90 else f", {seconds:.0f} s left"
+        click.echo(f"\r{f'{step}: {fraction:.0%}{left}':<60}", err=True, nl=False)
+
+    def clear(self) -> None:
+        """Clear the line."""
+        if sys.stderr.isatty() and self._step:
+            click.echo(f"\r{'':<60}\r", err=True, nl=False)
+
+
+class StorageTransfer:
+    """A move of some parts of a server: `metadata`, `messages`, `files`."""
+
+    def __init__(
+        self,
+        now: Config,
+        later: Config,
+        parts: list[str],
+        progress: ProgressLine,
+        *,
+        without_damaged: bool,
+    ) -> None:
+        """`without_damaged` leaves out files that do not match their hash."""
+        self._source, self._target, self._parts, self._progress = (
+            now.storage,
+            later.storage,
+            parts,
+            progress,
+        )
+        self._without_damaged = without_damaged
+        self._data = now.server.data
+        self._work_dir = self._data / TRANSFER_DIR
+        self._staging_dir = self._work_dir / "new"
+        self.damaged: list[str] = []
+        """Files that were left out."""
+
+    def copy(self) -> None:
+        """Copy messages and files while the server runs.
+
+        Raises `StorageOpenError`, `StorageFullError`, and `StorageUnavailableError` if a server
+        does not answer.
+        """
+        self._prepare()
+        if "messages" in self._parts:
+            with closing(self._open_log_transfer()) as log:
+                log.sync()
+        if "files" in self._parts:
+            asyncio.run(self._copy_files())
+
+    def complete(self) -> list[TransferComparison]:
+        """Copy everything that is missing, and return what both sides have.
+
+        The server is stopped. Raises the errors of `copy`.
+        """
+        self._prepare()
+        with ExitStack() as stack:
+            database_lock = None
+            if self._source.metadata is not None:
+                from hearth.store.transfer.metadata import DatabaseLock
+
+                database_lock = stack.enter_context(
+                    closing(DatabaseLock(self._data, self._source.metadata))
+                )
+            found: list[TransferComparison] = []
+            if "messages" in self._parts:
+                found.append(self._complete_messages())
+            if "files" in self._parts:
+                asyncio.run(self._copy_files())
+                found.append(asyncio.run(self._compare_files()))
+            if "metadata" in self._parts:
+                found = [*self._complete_metadata(), *found]
+            if database_lock is not None:
+                database_lock.require_held()
+                if self._target.metadata is not None and "metadata" not in self._parts:
+                    database_lock.clear_cluster_state()
+        return found
+
+    def _prepare(self) -> None:
+        """Compare the settings with the data, and claim the new places."""
+        now = self._source
+        require_intact(self._data, uses_postgres=now.metadata is not None)
+        if bool(read_keyspace_id(self._data)) is (now.messages is None):
+            where = "on this disk" if now.messages else "in Cassandra"
+            raise StorageOpenError(
+                f"The messages of {self._data} are {where}, but the present settings say otherwise."
+                " Name the settings of the running server with --config."
+            )
+        if now.files != (backend := self._get_file_backend()):
+            raise StorageOpenError(
+                f"The files of {self._data} are in {backend}, but the present settings name"
+                f" {now.files}. Name the settings of the running server with --config."
+            )
+        if "metadata" in self._parts and self._target.metadata is not None:
+            from hearth.store.transfer.metadata import claim_target
+
+            known, former = (
+                path.read_text().strip() if path.exists() else ""
+                for path in (
+                    self._data / POSTGRES_ID_FILE,
+                    self._data / PRE_TRANSFER_DIR / POSTGRES_ID_FILE,
+                )
+            )
+            claim_target(self._staging_dir, self._target.metadata, known, former)
+        if "files" in self._parts and self._target.files != DISK:
+            asyncio.run(self._claim_bucket())
+
+    # Messages
+
+    def _open_log_transfer(self) -> "LogTransfer":
+        """Return the copy of the message log, which the caller closes."""
+        require_driver()
+        from hearth.store.transfer.messages import LogTransfer, TargetKeyspace
+
+        source, path = self._data / "messages", self._staging_dir / "messages"
+        if not (source / "data.mdb").exists():
+            raise StorageOpenError(
+                f"{self._data} has no copy of the messages. Run the command on a node with the role"
+                " jobs, or stop the server first."
+            )
+        existing = path / "data.mdb"
+        needed_bytes = (source / "data.mdb").stat().st_blocks * 512 + self._target.reserve_bytes
+        needed_bytes -= existing.stat().st_blocks * 512 if existing.exists() else 0
+        if free_bytes(self._data) < needed_bytes:
+            raise disk_full_error(self._data, needed_bytes)
+        target = None
+        if self._target.messages is not None:
+            former = read_keyspace_id(self._data / PRE_TRANSFER_DIR)
+            if not read_keyspace_id(self._staging_dir):
+                write_atomic(
+                    self._staging_dir / CASSANDRA_ID_FILE,
+                    f"{former or secrets.token_hex(16)}\n".encode(),
+                )
+            target = TargetKeyspace(
+                self._target.messages,
+                read_keyspace_id(self._staging_dir),
+                known=read_keyspace_id(self._data),
+                former=former,
+                resume=existing.exists(),
+            )
+        return LogTransfer(
+            source,
+            path,
+            target,
+            self._progress,
+            map_size_bytes=self._target.map_size_bytes,
+            reserve_bytes=self._target.reserve_bytes,
+        )
+
+    def _complete_messages(self) -> TransferComparison:
+        require_driver()
+        from hearth.store.transfer.messages import sync_log
+
+        if self._source.messages is not None:
+            id, map_size_bytes = read_keyspace_id(self._data), self._source.map_size_bytes
+            sync_log(self._data / "messages", self._source.messages, id, map_size_bytes)
+        with closing(self._open_log_transfer()) as log:
+            result = log.complete()
+        return TransferComparison(
+            f"messages in {pluralize(result.channels, 'channel')}",
+            result.messages,
+            result.before,
+            result.after,
+        )
+
+    # Metadata
+
+    def _complete_metadata(self) -> list[TransferComparison]:
+        from hearth.store.transfer.metadata import DatabaseLock, copy_metadata
+
+        earlier, later = self._source.metadata, self._target.metadata
+        copier = FileCopier(self._staging_dir, reserve_bytes=self._target.reserve_bytes)
+        self._progress("metadata", 0)
+        before, after = copy_metadata(
+            self._data, self._staging_dir, earlier, later, copier.checkpoint
+        )
+        if later is not None:
+            with closing(DatabaseLock(self._staging_dir, later)) as target:
+                target.clear_cluster_state()
+        if self._target.messages is not None and "messages" not in self._parts:
+            from hearth.store.transfer.messages import clear_lease
+
+            clear_lease(self._target.messages)
+        return [
+            TransferComparison(name, table.rows, table.hash, after[name].hash)
+            for name, table in before.items()
+            if table.rows or after[name].rows
+        ]
+
+    # Files
+
+    def _get_file_backend(self) -> str:
+        if not (self._data / "bucket").exists():
+            return DISK
+        from hearth.store.files.bucket_claim import read_bucket_claim
+
+        known = read_bucket_claim(self._data)
+        return DISK if known is None else known.place
+
+    async def _claim_bucket(self) -> None:
+        """Become the owner of the new bucket. Raises `StorageOpenError` if another server is it."""
+        from hearth.store.files.bucket import S3Bucket
+        from hearth.store.files.bucket_claim import (
+            CLAIM_KEY,
+            BucketClaim,
+            claim_bucket,
+            get_inactive_claim,
+            new_bucket_claim,
+            read_bucket_claim,
+            save_bucket_claim,
+        )
+        from hearth.store.files.bucket_errors import classify_bucket_error
+
+        bucket = S3Bucket(get_bucket_location(self._target, self._target.files))
+        folders = self._data, self._staging_dir, self._data / PRE_TRANSFER_DIR
+        ours = {
+            known.owner for folder in folders if (known := read_bucket_claim(folder)) is not None
+        }
+        ours.add(
+            get_inactive_claim(self._data, self._target.files).owner
+        )  # After `hearth files copy`.
+        try:
+            found = await bucket.get(CLAIM_KEY)
+            owner = None if found is None else msgspec.json.decode(found, type=BucketClaim).owner
+            if owner is not None and owner not in ours:
+                raise StorageOpenError(
+                    f"The files of another server are in {self._target.files}. Name another place in"
+                    " files in section [storage] of the new settings. If that server is gone,"
+                    f" delete the object {CLAIM_KEY} there."
+                )
+            # A bucket that is ours keeps its owner, because this move may never be completed.
+            claim = (
+                new_bucket_claim(self._target.files)
+                if owner is None
+                else BucketClaim(self._target.files, owner)
+            )
+            save_bucket_claim(self._staging_dir, claim)
+            await claim_bucket(bucket, claim.owner, force=True)
+        except StorageUnavailableError as error:
+            fault = bucket.fault or classify_bucket_error(bucket.location, error)
+            raise StorageOpenError(f"{fault.text} {fault.todo}") from error
+
+    def _open_endpoints(self) -> "tuple[TransferEndpoint, TransferEndpoint]":
+        """Return the present place of files, and the new one."""
+        from hearth.store.files.bucket import S3Bucket
+        from hearth.store.files.disk import DiskBlobStore
+        from hearth.store.transfer.files import DiskEndpoint, S3Endpoint
+
+        source = (
+            DiskEndpoint(self._data / "blobs")
+            if self._source.files == DISK
+            else S3Endpoint(S3Bucket(get_bucket_location(self._source, self._source.files)))
+        )
+        if self._target.files != DISK:
+            return source, S3Endpoint(
+                S3Bucket(get_bucket_location(self._target, self._target.files))
+            )
+        path, reserve_bytes = self._staging_dir / "blobs", self._target.reserve_bytes
+        return source, DiskEndpoint(
+            path, DiskBlobStore(path, wall=time.time, reserve_bytes=reserve_bytes)
+        )
+
+    async def _copy_files(self) -> None:
+        from hearth.store.transfer.files import copy_files
+
+        source, target = self._open_endpoints()
+        result = await copy_files(
+            source,
+            target,
+            self._target.files,
+            self._work_dir,
+            lambda folders, result: self._progress("files", folders / 256),
+        )
+        self.damaged = sorted(result.damaged)
+        if self.damaged and not self._without_damaged:
+            raise StorageOpenError(
+                f"{len(self.damaged)} damaged files were not copied: {', '.join(self.damaged[:5])}."
+                " Repair them from a backup, or leave them out with --without-damaged."
+            )
+
+    async def _compare_files(self) -> TransferComparison:
+        """Compare which files both places have. Each was compared with its own hash before."""
+        from hearth.store.files.scrub import HASH_PREFIXES
+
+        source, target = self._open_endpoints()
+        before, after, count = hashlib.sha256(), hashlib.sha256(), 0
+        for folder in HASH_PREFIXES:
+            existing = await target.sizes(folder)
+            for name, size in sorted((await source.sizes(folder)).items()):
+                if name in self.damaged:
+                    continue
+                before.update(f"{name} {size}\n".encode())
+                after.update(f"{name} {existing.get(name)}\n".encode())
+                count += 1
+        return TransferComparison("files", count, before.hexdigest(), after.hexdigest())

@@ -1,0 +1,1 @@
+"""`hearth upgrade` and `hearth rollback`."""

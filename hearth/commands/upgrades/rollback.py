@@ -1,0 +1,176 @@
+"""`hearth rollback`: returns to the program and the data from before the last upgrade."""
+
+import os
+import time
+from contextlib import ExitStack
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import click
+
+from hearth.commands.admin.client import confirm, yes_option
+from hearth.commands.config import load_config, report_errors, require_data
+from hearth.commands.file_ownership import preserve_ownership
+from hearth.config import Config
+from hearth.util.text import escape_and_indent
+
+if TYPE_CHECKING:
+    from hearth.store.upgrades.executable import Executable
+    from hearth.store.upgrades.rollback import RollbackPlan, RollbackStores
+
+_SECURITY_SUBJECTS = (
+    "accounts",
+    "passwords",
+    "authenticators",
+    "passkeys",
+    "log-ins and tokens",
+    "bans",
+    "roles",
+    "members",
+    "webhooks",
+    "limits of commands",
+)
+"""Changes that may have locked somebody out."""
+
+
+@click.command()
+@click.option("--config", type=click.Path(path_type=Path), help="Settings file, in TOML.")
+@click.option("--data", help="Data directory of the server. Default: ./data.")
+@yes_option
+def rollback(config: Path | None, data: str | None, yes: bool) -> None:
+    """Return to the version and the data from before the last upgrade.
+
+    Everything that was written since is kept in a folder of the data directory.
+    """
+    # Only this command needs these modules.
+    from hearth.server.upgrades.installation import get_executable
+    from hearth.store.lock import AlreadyRunningError, lock_directory
+    from hearth.store.upgrades.executable import Executable
+
+    settings = load_config(config, data)
+    require_data(settings)
+    with report_errors(settings), preserve_ownership(settings.server.data), ExitStack() as stack:
+        try:
+            stack.callback(os.close, lock_directory(settings.server.data))
+        except AlreadyRunningError:
+            raise click.ClickException("The server is running. Stop it first.") from None
+        path = get_executable()
+        program = None if path is None else Executable(path)
+        if program is not None and program.previous() is not None:
+            stack.enter_context(program.lock())
+        _roll_back(settings, program, yes)
+
+
+def _roll_back(config: Config, program: "Executable | None", yes: bool) -> None:
+    from hearth.store.upgrades.rollback import (
+        find_interrupted,
+        find_revertible_upgrade,
+        finish,
+        prepare,
+        switch,
+    )
+
+    data, stores = config.server.data, _open_stores(config)
+    metadata = stores.metadata
+    previous = None if program is None else program.previous()
+    plan = find_interrupted(stores)
+    if plan is None:
+        nodes, keyspace = stores.nodes, stores.keyspace
+        if follows := nodes is not None and keyspace is not None and nodes.follow(keyspace):
+            click.echo("Another node has rolled the data back. This one will load them again.")
+        if program is not None and previous is not None and metadata.schema() <= previous.schema:
+            if not follows:
+                confirm(f"Return to version {previous.version}? All data stay as they are.", yes)
+                click.echo("The data did not change form, so they stay as they are.")
+            program.roll_back()
+            click.echo(f"{program.path} is version {previous.version} again. Start the server.")
+            return
+        if follows:
+            click.echo("Now start the earlier version. A later one would upgrade the data again.")
+            return
+        upgrade = find_revertible_upgrade(stores)
+        confirm(
+            f"Return to the data of {format_time(upgrade.wall)}? Newer data are set aside.", yes
+        )
+        plan = prepare(stores, upgrade, config.storage.reserve_bytes)
+    switch(stores, plan)
+    if program is not None and previous is not None and previous.schema >= plan.upgrade.before:
+        program.roll_back()
+        last = f"{program.path} is version {previous.version} again. Start the server."
+    else:
+        version = (
+            f"version {plan.upgrade.version}" if plan.upgrade.version else "the earlier version"
+        )
+        last = f"Now start {version}. A later version would upgrade the data again."
+    others = [] if stores.nodes is None else ["Run `hearth rollback` on each other node too."]
+    for line in (*_format_report(data, plan), *others, last):
+        click.echo(escape_and_indent(line))
+    finish(data)
+
+
+def _open_stores(config: Config) -> "RollbackStores":
+    """Return the stores of the settings. Raises `StorageOpenError` if they do not fit the data."""
+    from hearth.net.cluster.encryption import ClusterKey
+    from hearth.store.data_directory import require_intact
+    from hearth.store.transfer.state import get_storage_layout, require_no_transfer
+    from hearth.store.upgrades.cluster import ClusterRollback
+    from hearth.store.upgrades.keyspace import get_keyspace
+    from hearth.store.upgrades.metadata import StoredMetadata
+    from hearth.store.upgrades.rollback import RollbackStores
+
+    data, storage, cluster = config.server.data, config.storage, config.cluster
+    require_no_transfer(data, get_storage_layout(storage))
+    require_intact(data, uses_postgres=storage.metadata is not None)
+    metadata = StoredMetadata(data, storage.metadata)
+    keyspace = get_keyspace(data, storage.messages, storage.map_size_bytes)
+    nodes = (
+        ClusterRollback(metadata, ClusterKey(cluster.key))
+        if cluster.address and cluster.key
+        else None
+    )
+    return RollbackStores(metadata, keyspace, nodes)
+
+
+def format_time(wall: float) -> str:
+    """Return a Unix time for people."""
+    return time.strftime("%Y-%m-%d %H:%M UTC", time.gmtime(wall))
+
+
+def _format_report(data: Path, plan: "RollbackPlan") -> list[str]:
+    """Say what was written since the upgrade, and where it is now."""
+    from hearth.store.upgrades.changes import EXPORT_FILE
+
+    kept = data / plan.kept
+    lines = [f"The data are as they were on {format_time(plan.upgrade.wall)}, before the upgrade."]
+    if plan.changes is None:
+        lines.append("The newer data are damaged, so it is unknown what was written since.")
+    elif not plan.changes:
+        lines.append("No messages, accounts or communities have changed since.")
+    else:
+        lines.append("These changes were made since, and are undone:")
+    for change in plan.changes or ():
+        counts = {"new": change.new, "changed": change.changed, "deleted": change.deleted}
+        summary = ", ".join(f"{count} {name}" for name, count in counts.items() if count)
+        lines.append(f"- {change.subject}: {summary}")
+    if any(
+        change.subject in _SECURITY_SUBJECTS
+        and (change.changed or change.deleted or change.subject == "bans")
+        for change in plan.changes or ()
+    ):
+        lines.append("Old passwords, log-ins and rights are valid again. Repeat bans and removals.")
+    if plan.objections_lost:
+        lines.append("Newer objections to imports are lost, because of damage. Enter them again.")
+        lines.append("Deleted accounts may be back. Delete them again.")
+    elif any(change.subject == "accounts" and change.changed for change in plan.changes or ()):
+        lines.append("Accounts that were deleted since stay deleted.")
+    lines.append(f"The newer data are kept as a backup in {kept}, until you delete it.")
+    if any(
+        change.subject == "messages" and (change.new or change.changed)
+        for change in plan.changes or ()
+    ):
+        lines.append(f"Its file {EXPORT_FILE} has the new and edited messages as text.")
+    if plan.upgrade.bucket:
+        lines.append(
+            f"Newer files are only in {plan.upgrade.bucket}, where Hearth will delete them."
+        )
+    return lines

@@ -1,0 +1,159 @@
+"""The settings that operators can change in the console, and how they join those of the file.
+
+Settings are named `section.key`. No setting in this list names a program, a key for signatures or
+a file that Hearth reads.
+"""
+
+from collections.abc import Collection, Mapping
+from typing import Any, cast
+
+import msgspec
+from msgspec.structs import FieldInfo, replace
+
+from hearth.config.load import convert_value, describe_type
+from hearth.config.sections import SECTIONS, Config
+
+
+def _qualify(section: str, keys: str) -> tuple[str, ...]:
+    return tuple(f"{section}.{key}" for key in keys.split())
+
+
+SMTP_SETTINGS = _qualify("mail", "server port tls user password sender")
+DESTINATION_SETTINGS = _qualify(
+    "backups",
+    "place public_keys s3_endpoint s3_region s3_key_id s3_secret sftp_password sftp_host_keys",
+)
+TURN_SETTINGS = _qualify("voice", "turn turn_secret")
+GIF_SETTINGS = _qualify("gifs", "provider api_key")
+
+RESTART_REQUIRED = (
+    *_qualify("voice", "addresses stun p2p viewer_kbps upload_kbps"),
+    *TURN_SETTINGS,
+    *_qualify("push", "contact content"),
+)
+"""Settings that count from the next start on. All others count at once."""
+
+EDITABLE_SETTINGS = (
+    "server.name",
+    "registration.mode",
+    "limits.scale",
+    *_qualify("applications", "creators per_person"),
+    "discovery.enabled",
+    "tls.more_names",
+    *_qualify("media", "file_bytes user_bytes_per_hour user_bytes guild_bytes"),
+    *_qualify("media", "allowed_types denied_types sticker_packs"),
+    *_qualify("previews", "enabled refused_domains"),
+    *GIF_SETTINGS,
+    "gifs.rating",
+    "interactions.answer_seconds",
+    "moderation.keep_deleted_hours",
+    *SMTP_SETTINGS,
+    "mail.text",
+    *DESTINATION_SETTINGS,
+    *_qualify("backups", "at keep_days keep_weeks keep_months test_days"),
+    "updates.url",
+    "voice.guests_check",
+    *RESTART_REQUIRED,
+)
+
+WRITE_ONLY_SETTINGS: Mapping[str, tuple[str, ...]] = {
+    "mail.password": _qualify("mail", "server port tls user"),
+    "backups.s3_secret": _qualify("backups", "s3_endpoint s3_key_id"),
+    "backups.sftp_password": _qualify("backups", "place sftp_host_keys"),
+    "voice.turn_secret": (),
+    "gifs.api_key": ("gifs.provider",),
+}
+"""Settings that nobody can read again, each with the settings that say who gets the secret."""
+
+_LOCKED_TOGETHER = (
+    SMTP_SETTINGS,
+    (*DESTINATION_SETTINGS, "backups.sftp_key"),
+    TURN_SETTINGS,
+    GIF_SETTINGS,
+)
+"""If the file sets one setting of a group, all are fixed: its secrets must not go elsewhere."""
+
+_DEPENDENCIES = (
+    ("mail.server", "mail.sender", "A mail server needs the address that mails come from."),
+    ("mail.sender", "mail.server", "Name the mail server too."),
+    ("backups.place", "backups.public_keys", "Backups need a key. Create one first."),
+    ("voice.turn", "voice.turn_secret", "Relays need their secret."),
+)
+"""A setting, another one that it needs, and the sentence if that one is missing."""
+
+MIN_SCALE = 0.5
+"""Minimum factor for rate limits. With less, operators could lock themselves out of the console."""
+
+MAX_ITEMS, MAX_VALUE_LENGTH = 200, 1024
+"""Maximum length of a list, and of a text."""
+
+
+def get_setting_field(name: str) -> FieldInfo:
+    """Return the type and the default of a setting."""
+    section, _, key = name.partition(".")
+    return next(each for each in msgspec.structs.fields(SECTIONS[section]) if each.name == key)
+
+
+def get_setting(config: Config, name: str) -> Any:
+    """Return the value of a setting."""
+    section, _, key = name.partition(".")
+    return getattr(getattr(config, section), key)
+
+
+def get_locked_settings(config: Config) -> set[str]:
+    """Return the settings that the console cannot change on this server."""
+    locked = set(config.source.names)
+    for group in _LOCKED_TOGETHER:
+        if locked.intersection(group):
+            locked.update(group)
+    if config.cluster.address is not None:
+        locked.add("voice.addresses")  # Each node has its own.
+    return locked.intersection(EDITABLE_SETTINGS)
+
+
+def apply_stored(config: Config, stored: Mapping[str, Any]) -> tuple[Config, dict[str, str]]:
+    """Return the settings with the values of the console, and the reason for each unusable one.
+
+    Unusable values are left out, and so are those that the file or the environment sets.
+    """
+    values: dict[str, Any] = {}
+    errors: dict[str, str] = {}
+    for name in stored.keys() & set(EDITABLE_SETTINGS) - get_locked_settings(config):
+        try:
+            values[name] = _validate(name, stored[name])
+        except ValueError as error:
+            errors[name] = str(error)
+    for name, needed, message in _DEPENDENCIES:
+        if values.get(name) and not values.get(needed, get_setting(config, needed)):
+            del values[name]
+            errors.setdefault(needed, message)
+    for name, value in values.items():
+        section, _, key = name.partition(".")
+        config = replace(config, **{section: replace(getattr(config, section), **{key: value})})
+    return replace(config, source=replace(config.source, stored=frozenset(values))), errors
+
+
+def find_redirected_secrets(before: Config, after: Config, named: Collection[str]) -> list[str]:
+    """Return the secrets that a change would send to another place. `named` are typed again."""
+    return [
+        secret
+        for secret, targets in WRITE_ONLY_SETTINGS.items()
+        if secret not in named
+        and get_setting(after, secret) is not None
+        and any(get_setting(before, target) != get_setting(after, target) for target in targets)
+    ]
+
+
+def _validate(name: str, value: Any) -> Any:
+    """Return a value as the type of its setting. Raises ValueError with a sentence."""
+    kind = get_setting_field(name).type
+    items = cast(list[Any], value) if isinstance(value, list) else [value]
+    if len(items) > MAX_ITEMS or any(len(str(item)) > MAX_VALUE_LENGTH for item in items):
+        raise ValueError(f"Use at most {MAX_ITEMS} entries of {MAX_VALUE_LENGTH} characters.")
+    try:
+        found = convert_value(kind, value, strict=True)
+    except msgspec.ValidationError:
+        raise ValueError(f"Must be {describe_type(kind)}.") from None
+    if name == "limits.scale" and found < MIN_SCALE:
+        raise ValueError(f"Must be at least {MIN_SCALE}.")
+    return found

@@ -1,1 +1,0 @@
-"""The checks of automod: keywords, patterns, look-alike letters, spam and mentions."""

@@ -1,0 +1,1 @@
+"""Backup formats, the retention policy and the backup ports."""

@@ -1,0 +1,1 @@
+"""Models and rules for applications and their bots."""

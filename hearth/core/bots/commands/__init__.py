@@ -1,0 +1,1 @@
+"""Models, validation and permission rules for application commands."""

@@ -1,0 +1,28 @@
+"""Events of application commands."""
+
+from typing import Any
+
+from hearth.core.bots.commands.models import CommandPermissions, permissions_object
+from hearth.core.events.base import USERS_ONLY_INTENT, Event, EventContext, event, guild_id_field
+from hearth.core.users.events import UserEvent
+from hearth.core.wire_names import wire_name
+
+
+@event("GUILD_APPLICATION_COMMAND_INDEX_UPDATE", intent=USERS_ONLY_INTENT)
+@wire_name("CommandIndexUpdate")
+class CommandIndexUpdate(Event):
+    """The commands of a guild or their permissions changed. Clients load the index again."""
+
+    def data(self, context: EventContext) -> Any:
+        return guild_id_field(context)
+
+
+@event("APPLICATION_COMMAND_PERMISSIONS_UPDATE", to="user")
+@wire_name("CommandPermissionsUpdate")
+class CommandPermissionsUpdate(UserEvent):
+    """A guild changed the permissions of a command. Only the command's bot is told."""
+
+    permissions: CommandPermissions
+
+    def data(self, context: EventContext) -> Any:
+        return permissions_object(self.permissions)

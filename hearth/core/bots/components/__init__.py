@@ -1,0 +1,1 @@
+"""Buttons, select menus, layouts and modals (Discord reference, "Components")."""

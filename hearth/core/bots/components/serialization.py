@@ -1,0 +1,192 @@
+"""The JSON of components as messages store it and as readers get it.
+
+The stored form is Discord's reply, with numbers and defaults filled in. Only files differ. As in
+embeds, a file is stored as `attachment://ID`, and each reader gets a freshly signed address.
+"""
+
+from collections.abc import Iterator, Sequence
+from itertools import count
+from typing import Any, cast
+
+import msgspec
+from msgspec import Raw
+
+from hearth.core.bots.components.forms import Component, ComponentType, Modal, Path, walk_components
+from hearth.core.errors import invalid_form
+from hearth.core.messages.embeds import ATTACHMENT_SCHEME, F, refers_to_files, stored_url
+from hearth.core.messages.files.attachments import Attachment, AttachmentObject
+from hearth.core.serialization import encode
+from hearth.core.validation import FormProblem
+
+Json = dict[str, Any]
+
+T = ComponentType
+
+_SELECT_DEFAULTS: Json = {"min_values": 1, "max_values": 1}
+_IMAGE_DEFAULTS: Json = {"description": None, "spoiler": False}
+_DEFAULTS: dict[int, Json] = {
+    T.STRING_SELECT: _SELECT_DEFAULTS,
+    T.USER_SELECT: _SELECT_DEFAULTS,
+    T.ROLE_SELECT: _SELECT_DEFAULTS,
+    T.MENTIONABLE_SELECT: _SELECT_DEFAULTS,
+    T.CHANNEL_SELECT: _SELECT_DEFAULTS,
+    T.THUMBNAIL: _IMAGE_DEFAULTS,
+    T.FILE: {"name": None, "size": None, "spoiler": False},
+    T.SEPARATOR: {"spacing": 1, "divider": True},
+    T.CONTAINER: {"accent_color": None, "spoiler": False},
+}
+"""Keys that replies always have, by type."""
+
+decode_components = msgspec.json.Decoder(list[Json]).decode
+"""Return stored components as plain objects."""
+
+
+def serialize_components(
+    components: Sequence[Component], files: Sequence[Attachment] = ()
+) -> bytes | None:
+    """Return the stored form of checked components, or None if there are none.
+
+    Refuses components that name a file which is not among `files`.
+    """
+    if not components:
+        return None
+    stored = _normalize(components)
+    if missing := list(_link_files(stored, files)):
+        raise invalid_form(*missing)
+    return encode(stored)
+
+
+def serialize_modal(modal: Modal) -> Json:
+    """Return a checked modal as clients get it: `custom_id`, `title` and `components`."""
+    components = _normalize(modal.components)
+    return {"custom_id": modal.custom_id, "title": modal.title, "components": components}
+
+
+def _normalize(components: Sequence[Component]) -> list[Json]:
+    """Return components as plain objects, with their defaults and with a number each."""
+    taken = {item.id for _, item in walk_components(components)}
+    free = (number for number in count(1) if number not in taken)
+    stored: list[Json] = _without_empty(msgspec.to_builtins(components))
+    for _, item in walk_stored(stored):
+        item["id"] = item.get("id") or next(free)
+        for key, value in _DEFAULTS.get(item["type"], {}).items():
+            item.setdefault(key, value)
+        if "items" in item:
+            item["items"] = [_IMAGE_DEFAULTS | item for item in item["items"]]
+        if "channel_types" in item:
+            item["channel_types"] = sorted(set(item["channel_types"]))
+        if sku_id := item.pop("sku_id", None):
+            item["sku_id"] = str(sku_id)
+        for value in item.get("default_values", ()):
+            value["id"] = str(value["id"])
+        for parent in (item, *item.get("options", ())):
+            _normalize_emoji(parent)
+    return stored
+
+
+def _without_empty(value: Any) -> Any:
+    """Return decoded JSON without the keys that are null or empty."""
+    if isinstance(value, list):
+        return [_without_empty(item) for item in cast("list[Any]", value)]
+    if isinstance(value, dict):
+        pairs = cast("Json", value).items()
+        return {key: _without_empty(item) for key, item in pairs if item not in (None, "", [])}
+    return value
+
+
+def _normalize_emoji(parent: Json) -> None:
+    emoji: Json = parent.pop("emoji", {})
+    if emoji.get("id"):
+        parent["emoji"] = {"name": "_"} | emoji | {"id": str(emoji["id"])}
+    elif "name" in emoji:
+        parent["emoji"] = {"name": emoji["name"]}
+
+
+def walk_stored(
+    components: Sequence[Json], path: Path = ("components",)
+) -> Iterator[tuple[Path, Json]]:
+    """Yield all stored components with their paths, each before those inside it."""
+    for index, item in enumerate(components):
+        item_path = (*path, index)
+        yield item_path, item
+        yield from walk_stored(item.get("components", ()), (*item_path, "components"))
+        for key in ("accessory", "component"):
+            if key in item:
+                yield (*item_path, key), item[key]
+
+
+def disable_components(components: bytes | None) -> bytes | None:
+    """Return stored components in which nothing with a `custom_id` can be used."""
+    if components is None:
+        return None
+    stored = decode_components(components)
+    for _, item in walk_stored(stored):
+        if "custom_id" in item:
+            item["disabled"] = True
+    return msgspec.json.encode(stored)
+
+
+def extract_component_text(components: bytes | None) -> str:
+    """Return the texts of stored components as paragraphs. Version 1 has none."""
+    return (
+        join_text_displays(decode_components(components))
+        if components and b'"content"' in components
+        else ""
+    )
+
+
+def join_text_displays(components: Sequence[Json]) -> str:
+    """Return the texts of components. Those of a hidden container are marked as spoilers."""
+    return "\n\n".join(
+        f"||{item['content'].replace('||', '')}||" if top.get("spoiler") else item["content"]
+        for top in components
+        for _, item in walk_stored([top])
+        if "content" in item
+    )
+
+
+# Files
+
+
+def _iter_media(components: Sequence[Json]) -> Iterator[tuple[Path, Json, Json]]:
+    """Yield each object with the `url` of an image or file, after its path and its component."""
+    for item_path, each in walk_stored(components):
+        for key in ("media", "file"):
+            if key in each:
+                yield (*item_path, key), each, each[key]
+        for index, item in enumerate(each.get("items", ())):
+            yield (*item_path, "items", index, "media"), each, item["media"]
+
+
+def _link_files(components: Sequence[Json], files: Sequence[Attachment]) -> Iterator[FormProblem]:
+    """Replace the names of files by their IDs, and yield those that are missing."""
+    for item_path, component, media in _iter_media(components):
+        url = stored_url(media["url"], files)
+        if not url or (component["type"] == T.FILE and not url.startswith(ATTACHMENT_SCHEME)):
+            text = "The message has no such file. Upload it, and name it as attachment://NAME."
+            yield (*item_path, "url"), "UNFURLED_MEDIA_ITEM_REFERENCED_ATTACHMENT_NOT_FOUND", text
+        else:
+            # Libraries need these keys. Hearth downloads nothing, so the address stays the same.
+            media.update(id="0", url=url, proxy_url=url)
+
+
+def find_component_files(components: bytes | None, files: Sequence[F]) -> list[F]:
+    """Return the files of a message that its stored components show."""
+    if components is None or not refers_to_files(components):
+        return []
+    urls = {media["url"] for _, _, media in _iter_media(decode_components(components))}
+    return [file for file in files if f"{ATTACHMENT_SCHEME}{file.id}" in urls]
+
+
+def components_with_files(components: bytes, files: Sequence[AttachmentObject]) -> Raw:
+    """Return stored components with the addresses and sizes of the files that they show."""
+    decoded = decode_components(components)
+    by_url = {f"{ATTACHMENT_SCHEME}{file.id}": file for file in files}
+    for _, component, media in _iter_media(decoded):
+        if (file := by_url.get(media["url"])) is not None:
+            media.update(id=file.id, attachment_id=file.id, url=file.url, proxy_url=file.proxy_url)
+            for key in ("width", "height", "content_type"):
+                media[key] = getattr(file, key) or None
+            if component["type"] == T.FILE:
+                component.update(name=file.title or file.filename, size=file.size)
+    return Raw(encode(decoded))

@@ -1,0 +1,257 @@
+"""Checks a click, a selection or a submitted modal against what the bot sent.
+
+A bot therefore gets only values that it offered, whatever a client sends.
+"""
+
+from collections.abc import Callable, Container, Iterator, Mapping, Sequence
+from typing import Annotated, Literal
+
+import msgspec
+from msgspec import Meta, Struct
+
+from hearth.core.bots.components.forms import (
+    MAX_TEXT_LENGTH,
+    MAX_VALUES,
+    SELECT_ENTITY_TYPES,
+    AnySelect,
+    Button,
+    ChannelSelect,
+    Checkbox,
+    ChoiceComponent,
+    CustomId,
+    EntitySelect,
+    FileUpload,
+    Input,
+    Path,
+    RadioGroup,
+    ShortText,
+    TextInput,
+    get_component_type,
+    value_range,
+)
+from hearth.core.bots.components.serialization import Json, decode_components, walk_stored
+from hearth.core.bots.components.validation import REQUIRED
+from hearth.core.errors import invalid_form
+from hearth.core.validation import FormProblem
+
+Values = Annotated[list[ShortText | int], Meta(max_length=MAX_VALUES)]
+"""The values that a member chose: of options, or IDs, or the numbers of files."""
+
+
+class SubmittedInput(Struct, kw_only=True):
+    """An input of a submitted modal. Texts, radio groups and checkboxes have one `value`."""
+
+    custom_id: CustomId
+    value: Annotated[str, Meta(max_length=MAX_TEXT_LENGTH)] | bool | None = None
+    values: Values | None = None
+
+
+class SubmittedPart(Struct, kw_only=True):
+    """A label (18) with its `component`, a row (1) with its `components`, or a text (10)."""
+
+    type: Literal[1, 10, 18]
+    component: SubmittedInput | None = None
+    components: Annotated[list[SubmittedInput], Meta(max_length=1)] | None = None
+
+
+SubmittedParts = Annotated[list[SubmittedPart], Meta(max_length=5)]
+"""The field `components` of a submitted modal."""
+
+
+class AvailableChoices(Struct, kw_only=True):
+    """The things that a member can choose in one place.
+
+    `channel_type` returns the type of a channel, or None unless the member sees it. `files` has the
+    attachment ID of each file of the request, by the `id` that the request gave it.
+    """
+
+    users: Container[int]
+    roles: Container[int]
+    channel_type: Callable[[int], int | None]
+    files: Mapping[str, int] = {}
+
+
+class ComponentInput(Struct, kw_only=True):
+    """The `data` of an interaction, and the IDs that its `resolved` must describe."""
+
+    data: Json = {}
+    users: list[int] = []
+    roles: list[int] = []
+    channels: list[int] = []
+    files: list[int] = []
+
+
+def validate_component_input(
+    components: bytes | None,
+    component_type: int,
+    custom_id: str,
+    values: Sequence[str | int] | None,
+    available: AvailableChoices,
+) -> ComponentInput:
+    """Return a click or a selection as the bot gets it. `components` are those of the message.
+
+    Refuses components that are missing or disabled, and values that were not offered.
+    """
+    wanted = (component_type, custom_id)
+    stored = walk_stored(decode_components(components or b"[]"))
+    found = next((e for _, e in stored if (e["type"], e.get("custom_id")) == wanted), None)
+    if found is None or found.get("disabled"):
+        text = "The message has no such component, or the component is disabled."
+        raise invalid_form((("data", "custom_id"), "COMPONENT_VALIDATION_FAILED", text))
+    result = ComponentInput(
+        data={"id": found["id"], "component_type": component_type, "custom_id": custom_id}
+    )
+    component: Button | AnySelect = msgspec.convert(found, Button | AnySelect, strict=False)
+    if not isinstance(component, Button):
+        chosen = result.data["values"] = [str(each) for each in values or ()]
+        if problems := list(
+            _validate_selection(component, chosen, available, result, ("data", "values"))
+        ):
+            raise invalid_form(*problems)
+    return result
+
+
+def validate_modal_submission(
+    modal: Json, submitted: Sequence[SubmittedPart], available: AvailableChoices
+) -> ComponentInput:
+    """Return a submitted modal as the bot gets it. `modal` comes from `serialize_modal`.
+
+    The result has all parts of the modal in their order, also those that the member left empty.
+    """
+    given = dict(_iter_inputs(submitted))
+    parts: list[Json] = []
+    result = ComponentInput(data={"custom_id": modal["custom_id"], "components": parts})
+    problems: list[FormProblem] = []
+    for index, part in enumerate(modal["components"]):
+        parts.append({"type": part["type"], "id": part["id"]})
+        if "content" in part:
+            continue
+        labeled = "component" in part
+        stored = part["component"] if labeled else part["components"][0]
+        field: Input = msgspec.convert(stored, Input, strict=False)
+        item_path = (
+            "data",
+            "components",
+            index,
+            *(("component",) if labeled else ("components", 0)),
+        )
+        path, sent = given.pop(
+            field.custom_id, (item_path, SubmittedInput(custom_id=field.custom_id))
+        )
+        output: Json = {
+            "type": int(get_component_type(field)),
+            "id": field.id,
+            "custom_id": field.custom_id,
+        }
+        problems += _validate_input(field, sent, output, available, result, path)
+        parts[-1] |= {"component": output} if labeled else {"components": [output]}
+    for path, _ in given.values():
+        text = "The modal has no such input."
+        problems.append(((*path, "custom_id"), "COMPONENT_VALIDATION_FAILED", text))
+    if problems:
+        raise invalid_form(*problems)
+    return result
+
+
+def _iter_inputs(
+    parts: Sequence[SubmittedPart],
+) -> Iterator[tuple[str, tuple[Path, SubmittedInput]]]:
+    for index, part in enumerate(parts):
+        item_path = ("data", "components", index)
+        if part.component is not None:
+            yield part.component.custom_id, ((*item_path, "component"), part.component)
+        for each in part.components or ():
+            yield each.custom_id, ((*item_path, "components", 0), each)
+
+
+def _validate_input(
+    field: Input,
+    sent: SubmittedInput,
+    output: Json,
+    available: AvailableChoices,
+    result: ComponentInput,
+    path: Path,
+) -> Iterator[FormProblem]:
+    """Write the value of one input into `output`, and yield what is wrong with the value."""
+    single = isinstance(field, Checkbox | TextInput | RadioGroup)
+    path = (*path, "value" if single else "values")
+    if isinstance(field, Checkbox):
+        output["value"] = sent.value is True
+        if isinstance(sent.value, str):
+            yield path, "BOOLEAN_TYPE_CONVERT", "Must be either true or false."
+        return
+    if isinstance(sent.value, bool):
+        yield path, "STRING_TYPE_CONVERT", f'Could not interpret "{sent.value}" as string.'
+        return
+    text = sent.value or ""
+    if single:
+        chosen = [text] if text.strip() else []
+        output["value"] = text if isinstance(field, TextInput) else next(iter(chosen), None)
+    else:
+        chosen = output["values"] = [str(each) for each in sent.values or ()]
+    if not chosen and field.required is not False:
+        yield path, *REQUIRED
+    elif isinstance(field, TextInput):
+        minimum, maximum = field.min_length or 0, field.max_length or MAX_TEXT_LENGTH
+        if text and not minimum <= len(text) <= maximum:
+            yield (
+                path,
+                "BASE_TYPE_BAD_LENGTH",
+                f"Must be between {minimum} and {maximum} in length.",
+            )
+    elif chosen:
+        yield from _validate_selection(field, chosen, available, result, path)
+        if isinstance(field, FileUpload):
+            output["values"] = [str(available.files.get(each)) for each in chosen]
+
+
+def _validate_selection(
+    component: ChoiceComponent,
+    chosen: Sequence[str],
+    available: AvailableChoices,
+    result: ComponentInput,
+    path: Path,
+) -> Iterator[FormProblem]:
+    """Note the chosen IDs in `result`, and yield what is wrong with the choice."""
+    minimum, maximum = value_range(component)
+    if not minimum <= len(chosen) <= maximum:
+        yield path, "BASE_TYPE_BAD_LENGTH", f"Must be between {minimum} and {maximum} in length."
+    for index, value in enumerate(chosen):
+        item_path = path if isinstance(component, RadioGroup) else (*path, index)
+        if value in chosen[:index]:
+            yield (
+                item_path,
+                "SET_TYPE_ALREADY_CONTAINS_VALUE",
+                "The set already contains this value",
+            )
+        elif not _accept_value(component, value, available, result):
+            yield item_path, "COMPONENT_VALIDATION_FAILED", "This choice is not available."
+
+
+def _accept_value(
+    component: ChoiceComponent, value: str, available: AvailableChoices, result: ComponentInput
+) -> bool:
+    """Return whether a component offers `value`. If the value is an ID, note it in `result`."""
+    if isinstance(component, FileUpload):
+        if value in available.files:
+            result.files.append(available.files[value])
+        return value in available.files
+    if not isinstance(component, EntitySelect):
+        return any(each.value == value for each in getattr(component, "options", ()))
+    if not (value.isascii() and value.isdecimal()) or value.startswith("0"):
+        return False
+    chosen, kinds = int(value), SELECT_ENTITY_TYPES[type(component)]
+    if "user" in kinds and chosen in available.users:
+        result.users.append(chosen)
+    elif "role" in kinds and chosen in available.roles:
+        result.roles.append(chosen)
+    elif (
+        isinstance(component, ChannelSelect)
+        and (kind := available.channel_type(chosen)) is not None
+    ):
+        if component.channel_types and kind not in component.channel_types:
+            return False
+        result.channels.append(chosen)
+    else:
+        return False
+    return True

@@ -1,0 +1,1 @@
+"""Models, events and tokens for interactions."""

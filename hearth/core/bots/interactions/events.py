@@ -1,0 +1,96 @@
+"""Events of interactions (Discord topic "Gateway events", and discord-userdoccers).
+
+The owner of the channel renders the large ones, because the process with the session may have no
+copy of the channel: a bot can have commands in a guild without being a member.
+"""
+
+from typing import Any
+
+from msgspec import Raw
+
+from hearth.core.events.base import USERS_ONLY_INTENT, EventContext, event
+from hearth.core.users.events import UserEvent
+from hearth.core.wire_names import wire_name
+
+REASON_TIMEOUT = 2
+"""The `reason_code` of a failure if the bot did not answer in time."""
+
+
+class PrerenderedEvent(UserEvent):
+    """An event for one user whose `d` is JSON already."""
+
+    json: bytes
+
+    def data(self, context: EventContext) -> Any:
+        return Raw(self.json)
+
+
+@event("INTERACTION_CREATE", to="user")
+@wire_name("InteractionCreate")
+class InteractionCreate(PrerenderedEvent):
+    """A person used a command, component or modal of the bot. The person gets `id` and `nonce`."""
+
+    guild_id: int = 0
+
+    @property
+    def shard_key(self) -> int:
+        return self.guild_id
+
+
+@event("INTERACTION_SUCCESS", intent=USERS_ONLY_INTENT, to="user")
+@wire_name("InteractionSuccess")
+class InteractionSuccess(UserEvent):
+    """The bot has answered the user's interaction."""
+
+    id: int
+    nonce: str | int | None
+
+    def data(self, context: EventContext) -> Any:
+        return {"id": str(self.id), "nonce": self.nonce}
+
+
+@event("INTERACTION_FAILURE", intent=USERS_ONLY_INTENT, to="user")
+@wire_name("InteractionFailure")
+class InteractionFailure(InteractionSuccess):
+    """The bot did not answer the user's interaction in time. `offline` can tell why."""
+
+    offline: bool = False
+
+    def data(self, context: EventContext) -> Any:
+        return super().data(context) | {"reason_code": REASON_TIMEOUT, "offline": self.offline}
+
+
+@event("INTERACTION_MODAL_CREATE", intent=USERS_ONLY_INTENT, to="user")
+@wire_name("InteractionModalCreate")
+class InteractionModalCreate(PrerenderedEvent):
+    """The bot has answered the user's interaction with a modal."""
+
+
+@event("APPLICATION_COMMAND_AUTOCOMPLETE_RESPONSE", intent=USERS_ONLY_INTENT, to="user")
+@wire_name("AutocompleteResponse")
+class AutocompleteResponse(PrerenderedEvent):
+    """The bot suggests values for the option that the user is typing."""
+
+
+# Ephemeral messages have the names of other events, so `EVENTS` does not list them.
+
+
+@wire_name("EphemeralCreate")
+class EphemeralCreate(PrerenderedEvent):
+    """A bot sent the user an ephemeral message."""
+
+    name, intent, to = "MESSAGE_CREATE", USERS_ONLY_INTENT, "user"
+
+
+@wire_name("EphemeralUpdate")
+class EphemeralUpdate(PrerenderedEvent):
+    """A bot edited an ephemeral message."""
+
+    name, intent, to = "MESSAGE_UPDATE", USERS_ONLY_INTENT, "user"
+
+
+@wire_name("EphemeralDelete")
+class EphemeralDelete(PrerenderedEvent):
+    """A bot deleted an ephemeral message."""
+
+    name, intent, to = "MESSAGE_DELETE", USERS_ONLY_INTENT, "user"

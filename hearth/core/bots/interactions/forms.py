@@ -1,0 +1,211 @@
+"""Requests about interactions: those of people, and the callbacks of bots. `type` selects each."""
+
+from collections.abc import Iterable
+from typing import Annotated, Any
+
+from msgspec import Meta, Struct, field
+
+from hearth.core.bots.commands.arguments import CommandInput
+from hearth.core.bots.commands.forms import ChoiceForm
+from hearth.core.bots.components.forms import CustomId, Modal
+from hearth.core.bots.components.submissions import SubmittedParts, Values
+from hearth.core.bots.components.validation import modal_problems
+from hearth.core.messages.models import AttachmentRequests
+from hearth.core.serialization import Bits, Form, Nonce, Snowflake, skipping_null
+from hearth.core.validation import FormProblem
+from hearth.core.webhooks.models import WebhookEdit, WebhookExecute
+from hearth.core.wire_names import wire_name
+
+MAX_CHOICES = 25
+"""Maximum choices in an answer to autocomplete."""
+
+MAX_CHOICE_LENGTH = 100
+"""Maximum characters in the value of such a choice."""
+
+
+# People (discord-userdoccers, "Create interaction")
+
+
+class CommandData(CommandInput, kw_only=True):
+    """A command with its files. The value of a file option is the `id` of its attachment."""
+
+    attachments: AttachmentRequests | None = None
+
+
+class ComponentData(Struct, kw_only=True):
+    """A click on a button, or the choice in a select."""
+
+    component_type: Annotated[int, Meta(ge=1, le=255)]
+    custom_id: CustomId
+    values: Values | None = None
+
+
+class ModalData(Struct, kw_only=True):
+    """A submitted modal with its files. `id` is the interaction that opened it."""
+
+    id: Snowflake
+    custom_id: CustomId
+    components: SubmittedParts
+    attachments: AttachmentRequests | None = None
+
+
+class InteractionRequest(Struct, kw_only=True, tag_field="type"):
+    """Fields of all interactions. Events repeat `nonce`. `locale` is the language of the client."""
+
+    application_id: Snowflake
+    channel_id: Snowflake
+    nonce: Nonce | None = None
+    locale: Annotated[str, Meta(max_length=35)] | None = None
+
+
+class CommandRequest(InteractionRequest, kw_only=True, tag=2):
+    """A person runs a command."""
+
+    data: CommandData
+
+    @property
+    def attachments(self) -> AttachmentRequests | None:
+        """The files, under the name that they have in other requests."""
+        return self.data.attachments
+
+
+class ComponentRequest(InteractionRequest, kw_only=True, tag=3):
+    """A person uses a component of a message."""
+
+    message_id: Snowflake
+    data: ComponentData
+
+
+class AutocompleteRequest(InteractionRequest, kw_only=True, tag=4):
+    """A person types into an option with autocomplete."""
+
+    data: CommandInput
+
+
+class ModalRequest(InteractionRequest, kw_only=True, tag=5):
+    """A person submits a modal."""
+
+    data: ModalData
+
+    @property
+    def attachments(self) -> AttachmentRequests | None:
+        """The files, under the name that they have in other requests."""
+        return self.data.attachments
+
+
+AnyInteractionRequest = CommandRequest | ComponentRequest | AutocompleteRequest | ModalRequest
+"""Body of create_interaction."""
+
+
+# Bots (Discord reference, "Interaction response object")
+
+
+class BaseCallback(Form, kw_only=True, tag_field="type"):
+    """Any first answer of a bot."""
+
+
+@wire_name("MessageAnswer")
+class MessageCallback(BaseCallback, kw_only=True, tag=4):
+    """The bot answers with a new message."""
+
+    data: WebhookExecute | None = None
+
+    def problems(self) -> Iterable[FormProblem]:
+        """Yield what is wrong in the message."""
+        return _data_problems(self.data)
+
+
+@wire_name("Deferral")
+class DeferredData(Struct, kw_only=True):
+    """The `data` of a deferred message. Only the flag EPHEMERAL counts."""
+
+    flags: Bits | None = None
+
+
+@wire_name("DeferredMessageAnswer")
+class DeferredMessageCallback(BaseCallback, kw_only=True, tag=5):
+    """The bot shows that it is thinking, and sends the message later."""
+
+    data: DeferredData | None = None
+
+
+@wire_name("DeferredUpdateAnswer")
+class DeferredUpdateCallback(BaseCallback, kw_only=True, tag=6):
+    """The bot accepts the use of a component, and may edit its message later."""
+
+
+@wire_name("UpdateAnswer")
+class UpdateCallback(BaseCallback, kw_only=True, tag=7):
+    """The bot edits the message with the component."""
+
+    data: WebhookEdit | None = None
+
+    def problems(self) -> Iterable[FormProblem]:
+        """Yield what is wrong in the edit."""
+        return _data_problems(self.data)
+
+
+@wire_name("Choices")
+class AutocompleteChoices(Struct, kw_only=True):
+    """The values that a bot suggests."""
+
+    choices: Annotated[list[ChoiceForm], skipping_null(MAX_CHOICES)] | None = None
+
+
+@wire_name("ChoicesAnswer")
+class AutocompleteCallback(BaseCallback, kw_only=True, tag=8):
+    """The bot answers autocomplete."""
+
+    data: AutocompleteChoices = field(default_factory=AutocompleteChoices)
+
+    def problems(self) -> Iterable[FormProblem]:
+        """Yield the values that are too long."""
+        for at, choice in enumerate(self.data.choices or ()):
+            path = ("data", "choices", at, "value")
+            if len(str(choice.value)) > MAX_CHOICE_LENGTH:
+                yield (
+                    path,
+                    "BASE_TYPE_MAX_LENGTH",
+                    f"Must be {MAX_CHOICE_LENGTH} or fewer in length.",
+                )
+            elif isinstance(choice.value, int) and abs(choice.value) > 1 << 53:
+                yield path, "NUMBER_TYPE_MAX", f"Must be between {-(1 << 53)} and {1 << 53}."
+
+
+@wire_name("ModalAnswer")
+class ModalCallback(BaseCallback, kw_only=True, tag=9):
+    """The bot opens a modal."""
+
+    data: Modal
+
+    def problems(self) -> Iterable[FormProblem]:
+        """Yield what is wrong in the modal."""
+        return modal_problems(self.data)
+
+
+Callback = (
+    MessageCallback
+    | DeferredMessageCallback
+    | DeferredUpdateCallback
+    | UpdateCallback
+    | AutocompleteCallback
+    | ModalCallback
+)
+"""Body of create_interaction_response."""
+
+
+class CallbackQuery(Struct, kw_only=True):
+    """Query of create_interaction_response."""
+
+    with_response: bool | None = None
+
+
+def get_type_tag(form: InteractionRequest | BaseCallback) -> int:
+    """Return the `type` of an interaction or of a callback."""
+    tag: Any = form.__struct_config__.tag
+    return tag
+
+
+def _data_problems(data: Form | None) -> Iterable[FormProblem]:
+    found = () if data is None else data.problems()
+    return ((("data", *path), code, text) for path, code, text in found)

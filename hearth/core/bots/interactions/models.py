@@ -1,0 +1,95 @@
+"""Interactions and ephemeral messages as they are stored, and the replies to callbacks."""
+
+from enum import IntEnum
+
+import msgspec
+from msgspec import UNSET, Struct, UnsetType
+
+from hearth.core.bots.interactions.message_metadata import InteractionRecord
+from hearth.core.messages.models import MessageObject
+from hearth.core.wire_names import wire_name
+
+TOKEN_TTL_MS = 15 * 60_000
+"""Time from the start of an interaction until its token expires."""
+
+MODAL_TTL_MS = 3_600_000
+"""Time that a person has to submit a modal. Interactions are stored as long."""
+
+EPHEMERAL_TTL_MS = 86_400_000
+"""Time for which the components of an ephemeral message work. Its files are stored as long."""
+
+_decode_record = msgspec.json.Decoder(InteractionRecord).decode
+
+
+class CallbackType(IntEnum):
+    """The ways in which a bot answers an interaction."""
+
+    MESSAGE = 4
+    DEFERRED_MESSAGE = 5
+    DEFERRED_UPDATE = 6
+    UPDATE = 7
+    CHOICES = 8
+    MODAL = 9
+
+
+@wire_name("Interaction")
+class Interaction(Struct, frozen=True, gc=False, kw_only=True):
+    """An interaction. It is stored once it has an answer.
+
+    `record` is an `InteractionRecord` as JSON. `message_id` is the message that @original names.
+    With `loading`, the next follow-up replaces this message. `modal` is the JSON of the modal that
+    the bot opened, until the bot has answered its submission.
+    """
+
+    id: int
+    token_hash: bytes
+    application_id: int
+    channel_id: int
+    user_id: int
+    record: bytes
+    message_id: int | None = None
+    loading: bool = False
+    modal: bytes | None = None
+
+    @property
+    def info(self) -> InteractionRecord:
+        """The decoded `record`."""
+        return _decode_record(self.record)
+
+
+@wire_name("EphemeralMessage")
+class EphemeralMessage(Struct, frozen=True, gc=False, kw_only=True):
+    """A message that only the user `user_id` sees. `record` has the form of the message log."""
+
+    id: int
+    application_id: int
+    channel_id: int
+    user_id: int
+    record: bytes
+
+
+@wire_name("AnsweredObject")
+class CallbackInteractionObject(Struct, gc=False, kw_only=True):
+    """The interaction in the reply to a callback."""
+
+    id: str
+    type: int
+    channel_id: str
+    guild_id: str | UnsetType = UNSET
+    response_message_id: str | UnsetType = UNSET
+    response_message_loading: bool | UnsetType = UNSET
+    response_message_ephemeral: bool | UnsetType = UNSET
+
+
+class ResourceObject(Struct, gc=False, kw_only=True):
+    """The message that a callback created (type 4) or that it is about (type 7)."""
+
+    type: int
+    message: MessageObject
+
+
+class CallbackObject(Struct, gc=False, kw_only=True):
+    """The reply to a callback with `with_response`."""
+
+    interaction: CallbackInteractionObject
+    resource: ResourceObject | UnsetType = UNSET

@@ -1,0 +1,1 @@
+"""Models for discovery, templates, the widget, onboarding and membership screening."""

@@ -1,0 +1,42 @@
+"""Events of requests to join a guild. Only people get them, and they carry no answers."""
+
+from typing import Any
+
+from hearth.core.events.base import USERS_ONLY_INTENT, Event, EventContext, event
+from hearth.core.permissions import P
+from hearth.core.wire_names import wire_name
+
+
+@event("GUILD_JOIN_REQUEST_CREATE", intent=USERS_ONLY_INTENT, needs=P.KICK_MEMBERS)
+@wire_name("JoinRequestCreate")
+class JoinRequestCreate(Event):
+    """A person asks to join the guild."""
+
+    guild_id: int
+    request_id: int
+
+    def data(self, context: EventContext) -> Any:
+        return {"guild_id": str(self.guild_id), "id": str(self.request_id)}
+
+
+@event("GUILD_JOIN_REQUEST_DELETE", intent=USERS_ONLY_INTENT, needs=P.KICK_MEMBERS)
+@wire_name("JoinRequestDelete")
+class JoinRequestDelete(JoinRequestCreate):
+    """A request to join waits no longer: it was decided or withdrawn."""
+
+
+@event("GUILD_JOIN_REQUEST_UPDATE", intent=USERS_ONLY_INTENT, to="user")
+@wire_name("JoinRequestUpdate")
+class JoinRequestUpdate(Event):
+    """A moderator decided the user's request to join a guild."""
+
+    user: int
+    guild_id: int
+    status: str
+
+    @property
+    def user_id(self) -> int:
+        return self.user
+
+    def data(self, context: EventContext) -> Any:
+        return {"guild_id": str(self.guild_id), "status": self.status}

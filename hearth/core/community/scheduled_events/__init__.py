@@ -1,0 +1,1 @@
+"""Scheduled events: models, recurrence rules and status transitions."""

@@ -1,0 +1,136 @@
+"""Turns a guild into the content of a template, and this content into the form of a new guild."""
+
+from collections.abc import Callable, Mapping
+from typing import Any
+
+import msgspec
+from msgspec import UNSET
+from msgspec.structs import replace
+
+from hearth.core.community.templates import (
+    TemplateChannel,
+    TemplateEmoji,
+    TemplateGuild,
+    TemplateRole,
+    TemplateTag,
+    TemplateUse,
+)
+from hearth.core.guilds.channels import (
+    FORUM_TYPES,
+    Channel,
+    ChannelType,
+    OverwriteRequest,
+    OverwriteType,
+    overwrite_object,
+)
+from hearth.core.guilds.forms import GuildCreate
+from hearth.core.guilds.models import Snapshot
+from hearth.core.guilds.roles import Role, RoleColorsObject
+from hearth.core.permissions import role_rank
+
+_FALLBACK_CHANNEL_TYPES: Mapping[int, int] = {
+    ChannelType.GUILD_ANNOUNCEMENT: ChannelType.GUILD_TEXT,
+    ChannelType.GUILD_STAGE_VOICE: ChannelType.GUILD_VOICE,
+    ChannelType.GUILD_MEDIA: ChannelType.GUILD_FORUM,
+}
+"""The types that libraries get for channels that Discord's templates cannot have."""
+
+
+def serialize_guild(snapshot: Snapshot, is_visible: Callable[[Channel], bool]) -> TemplateGuild:
+    """Return a guild without its people, bots, images, and the channels that `is_visible`
+    refuses.
+    """
+    guild = snapshot.required_guild
+    roles = [item for item in snapshot.roles.values() if not item.managed]
+    roles.sort(key=lambda item: (item.id != guild.id, role_rank(item)))
+    channels = [
+        item for item in snapshot.channels.values() if not item.is_thread and is_visible(item)
+    ]
+    channels.sort(key=lambda c: (c.type != ChannelType.GUILD_CATEGORY, c.position, c.id))
+    numbers = {item.id: number for number, item in enumerate((*roles, *channels))}
+    return TemplateGuild(
+        name=guild.name,
+        description=guild.description,
+        verification_level=guild.verification_level,
+        default_message_notifications=guild.default_message_notifications,
+        explicit_content_filter=guild.explicit_content_filter,
+        preferred_locale=guild.preferred_locale,
+        afk_channel_id=_placeholder_id(numbers, guild.afk_channel_id),
+        afk_timeout=guild.afk_timeout,
+        system_channel_id=_placeholder_id(numbers, guild.system_channel_id),
+        system_channel_flags=guild.system_channel_flags,
+        roles=[_serialize_role(item, numbers[item.id]) for item in roles],
+        channels=[_serialize_channel(item, numbers) for item in channels],
+    )
+
+
+def _placeholder_id(numbers: Mapping[int, int], id: int | None) -> str | None:
+    return str(numbers[id]) if id is not None and id in numbers else None
+
+
+def _serialize_role(role: Role, number: int) -> TemplateRole:
+    return TemplateRole(
+        id=number,
+        name=role.name,
+        permissions=str(role.permissions),
+        color=role.color,
+        colors=RoleColorsObject(role.color, role.secondary_color, role.tertiary_color),
+        hoist=role.hoist,
+        mentionable=role.mentionable,
+        unicode_emoji=role.unicode_emoji,
+    )
+
+
+def _serialize_channel(channel: Channel, numbers: Mapping[int, int]) -> TemplateChannel:
+    rendered = TemplateChannel(
+        id=numbers[channel.id],
+        type=int(_FALLBACK_CHANNEL_TYPES.get(channel.type, channel.type)),
+        exact_type=int(channel.type) if channel.type in _FALLBACK_CHANNEL_TYPES else UNSET,
+        name=channel.name,
+        position=channel.position,
+        topic=channel.topic,
+        bitrate=channel.bitrate or 64_000,
+        user_limit=channel.user_limit or 0,
+        nsfw=channel.nsfw,
+        rate_limit_per_user=channel.rate_limit_per_user,
+        parent_id=_placeholder_id(numbers, channel.parent_id),
+        permission_overwrites=[
+            overwrite_object(replace(overwrite, id=numbers[overwrite.id]))
+            for overwrite in channel.overwrites
+            if overwrite.type == OverwriteType.ROLE and overwrite.id in numbers
+        ],
+        default_auto_archive_duration=channel.default_auto_archive_duration,
+        default_thread_rate_limit_per_user=channel.default_thread_rate_limit_per_user,
+        link_previews=UNSET if channel.link_previews else False,
+    )
+    if channel.type in FORUM_TYPES:
+        rendered.flags = channel.flags or UNSET
+        rendered.available_tags = [
+            TemplateTag(
+                id=number, name=tag.name, emoji_name=tag.emoji_name, moderated=tag.moderated
+            )
+            for number, tag in enumerate(channel.available_tags, 1)
+        ]
+        if channel.default_reaction_name is not None:
+            rendered.default_reaction_emoji = TemplateEmoji(
+                emoji_name=channel.default_reaction_name
+            )
+        rendered.default_sort_order = channel.default_sort_order
+        rendered.default_forum_layout = channel.default_forum_layout
+        rendered.default_tag_setting = channel.default_tag_setting
+    return rendered
+
+
+def guild_form_from_template(content: TemplateGuild, use: TemplateUse) -> GuildCreate:
+    """Return the body of create_my_guild for a template. Both have the same names for fields."""
+    body: dict[str, Any] = msgspec.to_builtins(content)
+    for channel in body["channels"]:
+        channel["type"] = channel.pop("exact_type", channel["type"])
+        if channel["type"] not in (ChannelType.GUILD_VOICE, ChannelType.GUILD_STAGE_VOICE):
+            del channel["bitrate"], channel["user_limit"]
+    # A channel can have more overwrites than one request may set.
+    overwrites = [item.pop("permission_overwrites") for item in body["channels"]]
+    form = msgspec.convert(body | {"name": use.name, "icon": use.icon}, GuildCreate, strict=False)
+    for channel, item in zip(form.channels or (), overwrites, strict=True):
+        channel.permission_overwrites = msgspec.convert(item, list[OverwriteRequest], strict=False)
+    return form

@@ -1,0 +1,1 @@
+"""Models, events and rules for guilds, channels, roles, members, bans and invites."""

@@ -1,0 +1,410 @@
+"""Channels, threads and permission overwrites (Discord reference, "Channel resource")."""
+
+from collections.abc import Iterable
+from enum import IntEnum
+from typing import Annotated, Any, Literal
+
+from msgspec import UNSET, Meta, Struct, UnsetType
+
+from hearth.core.guilds.display_names import name_limits, text_channel_name
+from hearth.core.guilds.member_lists import member_list_id, visibility_key
+from hearth.core.serialization import Bits, Form, Snowflake, timestamp
+from hearth.core.threads.forums import (
+    AppliedTags,
+    EmojiChoice,
+    EmojiChoiceObject,
+    ForumTag,
+    TagObject,
+    Tags,
+    TagSetting,
+    default_reaction_object,
+    tag_object,
+)
+from hearth.core.validation import FormProblem
+from hearth.core.wire_names import wire_name
+
+
+class ChannelType(IntEnum):
+    """Discord's channel types that Hearth can store."""
+
+    GUILD_TEXT = 0
+    DM = 1
+    GUILD_VOICE = 2
+    GROUP_DM = 3
+    GUILD_CATEGORY = 4
+    GUILD_ANNOUNCEMENT = 5
+    ANNOUNCEMENT_THREAD = 10
+    PUBLIC_THREAD = 11
+    PRIVATE_THREAD = 12
+    GUILD_STAGE_VOICE = 13
+    GUILD_FORUM = 15
+    GUILD_MEDIA = 16
+
+
+TEXT_CHANNELS = frozenset(
+    {
+        ChannelType.GUILD_TEXT,
+        ChannelType.DM,
+        ChannelType.GUILD_VOICE,
+        ChannelType.GROUP_DM,
+        ChannelType.GUILD_ANNOUNCEMENT,
+        ChannelType.ANNOUNCEMENT_THREAD,
+        ChannelType.PUBLIC_THREAD,
+        ChannelType.PRIVATE_THREAD,
+        ChannelType.GUILD_STAGE_VOICE,
+    }
+)
+"""Channel types that hold messages."""
+
+FORUM_TYPES = frozenset({ChannelType.GUILD_FORUM, ChannelType.GUILD_MEDIA})
+"""Channel types that hold posts."""
+
+
+MAX_GUILD_CHANNELS, MAX_CHANNELS_PER_CATEGORY = 500, 50
+"""Maximum channels of a guild, without threads, and of a category."""
+
+MAX_CHANNEL_OVERWRITES = 1000
+"""Maximum permission overwrites of a channel."""
+
+
+class OverwriteType(IntEnum):
+    """Whether a permission overwrite is for a role or for a member."""
+
+    ROLE = 0
+    MEMBER = 1
+
+
+class Overwrite(Struct, frozen=True, gc=False):
+    """Permissions that a channel allows and denies to one role or member, as bits of `P`."""
+
+    id: int
+    type: int
+    allow: int = 0
+    deny: int = 0
+
+
+@wire_name("Channel")
+class Channel(Struct, frozen=True, gc=False, kw_only=True):
+    """A channel or thread. A private channel has no guild (`hearth.core.messages.dms.models`).
+
+    `parent_id` is the category, or the channel of a thread. `pair` identifies the two people of a
+    DM. `icon` is the hash of the image of a group DM (`hearth.core.messages.files.assets`).
+    `link_previews` tells whether links in its messages get previews.
+    """
+
+    id: int
+    guild_id: int | None
+    type: int
+    name: str
+    position: int = 0
+    parent_id: int | None = None
+    topic: str | None = None
+    nsfw: bool = False
+    rate_limit_per_user: int = 0
+    overwrites: tuple[Overwrite, ...] = ()
+    bitrate: int | None = None
+    user_limit: int | None = None
+    rtc_region: str | None = None
+    video_quality_mode: int | None = None
+    default_auto_archive_duration: int | None = None
+    default_thread_rate_limit_per_user: int | None = None
+    flags: int = 0
+    owner_id: int | None = None
+    pair: str | None = None
+    icon: str | None = None
+    link_previews: bool = True
+    nicks: tuple[tuple[int, str], ...] = ()
+    """The names that a bot gave to the people of its group DM, by user ID."""
+    available_tags: tuple[ForumTag, ...] = ()
+    default_reaction_id: int | None = None
+    default_reaction_name: str | None = None
+    default_sort_order: int | None = None
+    default_forum_layout: int | None = None
+    default_tag_setting: str | None = None
+    archived: bool = False
+    locked: bool = False
+    invitable: bool = True
+    auto_archive_duration: int | None = None
+    archive_changed_ms: int | None = None
+    """The last time at which a thread was created, archived, unarchived or got a new duration."""
+    created_at_ms: int | None = None
+    """A thread from a message is younger than its ID."""
+    name_words: str | None = None
+    """The name of a thread as `threads.searchable` returns it."""
+    applied_tags: tuple[int, ...] = ()
+
+    @property
+    def is_thread(self) -> bool:
+        """Whether the permissions come from the parent channel."""
+        return 10 <= self.type <= 12
+
+
+class OverwriteObject(Struct, gc=False, kw_only=True):
+    """A permission overwrite in replies and events."""
+
+    id: str
+    type: int
+    allow: str
+    deny: str
+
+
+def overwrite_object(overwrite: Overwrite) -> OverwriteObject:
+    """Return a permission overwrite for a reply."""
+    return OverwriteObject(
+        id=str(overwrite.id),
+        type=overwrite.type,
+        allow=str(overwrite.allow),
+        deny=str(overwrite.deny),
+    )
+
+
+class ChannelObject(Struct, gc=False, kw_only=True):
+    """A guild channel in replies and events, without fields that its type lacks."""
+
+    id: str
+    type: int
+    guild_id: str
+    name: str
+    position: int
+    parent_id: str | None
+    permission_overwrites: list[OverwriteObject]
+    nsfw: bool
+    flags: int
+    topic: str | UnsetType | None = UNSET
+    last_message_id: str | UnsetType | None = UNSET
+    last_pin_timestamp: str | UnsetType | None = UNSET
+    rate_limit_per_user: int | UnsetType = UNSET
+    default_auto_archive_duration: int | UnsetType = UNSET
+    default_thread_rate_limit_per_user: int | UnsetType = UNSET
+    bitrate: int | UnsetType = UNSET
+    user_limit: int | UnsetType = UNSET
+    rtc_region: str | UnsetType | None = UNSET
+    video_quality_mode: int | UnsetType = UNSET
+    available_tags: list[TagObject] | UnsetType = UNSET
+    default_reaction_emoji: EmojiChoiceObject | UnsetType | None = UNSET
+    default_sort_order: int | UnsetType | None = UNSET
+    default_tag_setting: str | UnsetType = UNSET
+    default_forum_layout: int | UnsetType = UNSET
+    member_list_id: str | UnsetType = UNSET
+    """The `id` of its list in GUILD_MEMBER_LIST_UPDATE. Only events for channels have it."""
+    link_previews: bool | UnsetType = UNSET
+    """False if links in messages get no previews. Other channels lack the field."""
+
+
+_VOICE_TYPES = frozenset({ChannelType.GUILD_VOICE, ChannelType.GUILD_STAGE_VOICE})
+_TEXT_TYPES = frozenset({ChannelType.GUILD_TEXT, ChannelType.GUILD_ANNOUNCEMENT, *FORUM_TYPES})
+
+
+def channel_object(
+    channel: Channel,
+    last_message_id: int | None = None,
+    last_pin_ms: int | None = None,
+    *,
+    in_event: bool = False,
+) -> ChannelObject:
+    """Return a guild channel for a reply or an event.
+
+    The caller gives the ID of the newest message and the time of the newest pin. Events
+    (`in_event`) also have the ID of the member list.
+    """
+    rendered = ChannelObject(
+        id=str(channel.id),
+        type=channel.type,
+        guild_id=str(channel.guild_id),
+        name=channel.name,
+        position=channel.position,
+        parent_id=None if channel.parent_id is None else str(channel.parent_id),
+        permission_overwrites=[overwrite_object(overwrite) for overwrite in channel.overwrites],
+        nsfw=channel.nsfw,
+        flags=channel.flags,
+    )
+    kind = channel.type
+    if kind == ChannelType.GUILD_CATEGORY:
+        return rendered
+    rendered.last_message_id = None if last_message_id is None else str(last_message_id)
+    rendered.last_pin_timestamp = None if last_pin_ms is None else timestamp(last_pin_ms)
+    rendered.rate_limit_per_user = channel.rate_limit_per_user
+    if not channel.link_previews:
+        rendered.link_previews = False
+    if in_event:
+        rendered.member_list_id = member_list_id(visibility_key(channel.overwrites))
+    if kind != ChannelType.GUILD_VOICE:
+        rendered.topic = channel.topic
+    if kind in _VOICE_TYPES:
+        rendered.bitrate = 64_000 if channel.bitrate is None else channel.bitrate
+        rendered.user_limit = channel.user_limit or 0
+        rendered.rtc_region = channel.rtc_region
+        rendered.video_quality_mode = channel.video_quality_mode or 1
+        return rendered
+    rendered.default_thread_rate_limit_per_user = channel.default_thread_rate_limit_per_user or 0
+    if channel.default_auto_archive_duration is not None:
+        rendered.default_auto_archive_duration = channel.default_auto_archive_duration
+    if kind in FORUM_TYPES:
+        rendered.available_tags = [tag_object(tag) for tag in channel.available_tags]
+        rendered.default_reaction_emoji = default_reaction_object(
+            channel.default_reaction_id, channel.default_reaction_name
+        )
+        rendered.default_sort_order = channel.default_sort_order
+        rendered.default_forum_layout = channel.default_forum_layout or 0
+        rendered.default_tag_setting = channel.default_tag_setting or "match_some"
+    return rendered
+
+
+class OverwritePut(Struct, kw_only=True):
+    """Body of set_channel_permission_overwrite."""
+
+    type: Literal[0, 1] | None = None
+    allow: Bits | None = None
+    deny: Bits | None = None
+
+
+class OverwriteRequest(OverwritePut, kw_only=True):
+    """A permission overwrite in the body of a channel."""
+
+    id: Snowflake
+
+    def to_overwrite(self) -> Overwrite:
+        """Return the overwrite to store. Without a type, it is for a role."""
+        return Overwrite(self.id, self.type or 0, self.allow or 0, self.deny or 0)
+
+
+ChannelName = Annotated[str, name_limits(1, 100)]
+SlowModeSeconds = Annotated[int, Meta(ge=0, le=21600)]
+ArchiveMinutes = Literal[60, 1440, 4320, 10080]
+RequestedType = Literal[0, 2, 4, 5, 13, 15, 16]
+
+
+MAX_TOPIC_LENGTH = 1024
+"""Maximum length of a channel's topic."""
+
+MAX_FORUM_TOPIC_LENGTH = 4096
+"""Maximum length of the topic of a forum or media channel."""
+
+
+class ChannelFields(Form, kw_only=True):
+    """Fields of the bodies of create_guild_channel and update_channel."""
+
+    type: RequestedType | UnsetType | None = UNSET
+    position: Annotated[int, Meta(ge=0, le=(1 << 31) - 1)] | UnsetType | None = UNSET
+    topic: Annotated[str, Meta(max_length=MAX_FORUM_TOPIC_LENGTH)] | UnsetType | None = UNSET
+    nsfw: bool | UnsetType | None = UNSET
+    rate_limit_per_user: SlowModeSeconds | UnsetType | None = UNSET
+    bitrate: Annotated[int, Meta(ge=8000, le=384_000)] | UnsetType | None = UNSET
+    user_limit: Annotated[int, Meta(ge=0, le=10_000)] | UnsetType | None = UNSET
+    parent_id: Snowflake | UnsetType | None = UNSET
+    permission_overwrites: (
+        Annotated[list[OverwriteRequest], Meta(max_length=100)] | UnsetType | None
+    ) = UNSET
+    rtc_region: Annotated[str, Meta(max_length=100)] | UnsetType | None = UNSET
+    video_quality_mode: Literal[1, 2] | UnsetType | None = UNSET
+    default_auto_archive_duration: ArchiveMinutes | UnsetType | None = UNSET
+    default_thread_rate_limit_per_user: SlowModeSeconds | UnsetType | None = UNSET
+    available_tags: Tags | UnsetType | None = UNSET
+    default_reaction_emoji: EmojiChoice | UnsetType | None = UNSET
+    default_sort_order: Literal[0, 1] | UnsetType | None = UNSET
+    default_forum_layout: Literal[0, 1, 2] | UnsetType | None = UNSET
+    default_tag_setting: TagSetting | UnsetType | None = UNSET
+    link_previews: bool | UnsetType | None = UNSET
+    """Not a field of Discord's."""
+
+    def values(self) -> dict[str, Any]:
+        """Return the requested fields of `Channel`.
+
+        A null asks for the value of a new channel. For the type and the position, a null changes
+        nothing.
+        """
+        values: dict[str, Any] = {}
+        for name in ("type", "position"):
+            value = getattr(self, name)
+            if value is not UNSET and value is not None:
+                values[name] = value
+        for name in ("nsfw", "rate_limit_per_user"):
+            value = getattr(self, name)
+            if value is not UNSET:
+                values[name] = value or _DEFAULTS[name]
+        if self.link_previews is not UNSET:
+            values["link_previews"] = self.link_previews is not False
+        for name in _NULLABLE:
+            value = getattr(self, name)
+            if value is not UNSET:
+                values[name] = value
+        if self.permission_overwrites is not UNSET:
+            requested = {
+                overwrite.id: overwrite.to_overwrite()
+                for overwrite in self.permission_overwrites or ()
+            }
+            values["overwrites"] = tuple(requested.values())
+        return values
+
+
+_DEFAULTS: dict[str, Any] = {"nsfw": False, "rate_limit_per_user": 0}
+_NULLABLE = (
+    "topic",
+    "bitrate",
+    "user_limit",
+    "parent_id",
+    "rtc_region",
+    "video_quality_mode",
+    "default_auto_archive_duration",
+    "default_thread_rate_limit_per_user",
+)
+
+
+def normalize_channel_name(kind: int, name: str) -> str:
+    """Return a new name in the form for channels of a type."""
+    return text_channel_name(name) if kind in _TEXT_TYPES else name
+
+
+def topic_problems(kind: int, topic: str | UnsetType | None) -> Iterable[FormProblem]:
+    """Yield an error if a topic is too long for channels of a type."""
+    if kind not in FORUM_TYPES and topic and len(topic) > MAX_TOPIC_LENGTH:
+        yield ("topic",), "BASE_TYPE_MAX_LENGTH", f"Must be {MAX_TOPIC_LENGTH} or fewer in length."
+
+
+@wire_name("ChannelCreate")
+class ChannelCreateForm(ChannelFields, kw_only=True):
+    """Body of create_guild_channel."""
+
+    name: ChannelName
+
+    def values(self) -> dict[str, Any]:
+        """Return the requested fields of `Channel`."""
+        return {
+            "name": normalize_channel_name(self.type or 0, self.name),
+            **ChannelFields.values(self),
+        }
+
+    def problems(self) -> Iterable[FormProblem]:
+        """Yield an error if the topic is too long for the type."""
+        return topic_problems(self.type or 0, self.topic)
+
+
+EMPTY_NAME_PROBLEM: FormProblem = (
+    ("name",),
+    "BASE_TYPE_BAD_LENGTH",
+    "Must be between 1 and 100 in length.",
+)
+"""The error for a guild channel without a name."""
+
+
+class ChannelPatch(ChannelFields, kw_only=True):
+    """Body of update_channel.
+
+    `owner` and `icon` are for group DMs, and the last five fields for threads. Only a group DM can
+    have an empty name.
+    """
+
+    name: Annotated[str, name_limits(0, 100)] | UnsetType | None = UNSET
+    owner: Snowflake | UnsetType = UNSET
+    icon: str | UnsetType | None = UNSET
+    flags: Bits | UnsetType | None = UNSET
+    archived: bool | UnsetType | None = UNSET
+    locked: bool | UnsetType | None = UNSET
+    invitable: bool | UnsetType | None = UNSET
+    auto_archive_duration: ArchiveMinutes | UnsetType | None = UNSET
+    applied_tags: AppliedTags | UnsetType | None = UNSET
+
+    def values(self) -> dict[str, Any]:
+        """Return the requested fields of `Channel`."""
+        named = {} if self.name is UNSET else {"name": self.name}
+        return {**named, **ChannelFields.values(self)}

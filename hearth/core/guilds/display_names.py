@@ -1,0 +1,59 @@
+"""Names that people see: of guilds, channels, roles and members.
+
+A request field that holds such a name has the type `Annotated[str, limits(least, most)]`. The
+decoder of requests (`core.wire`) then cleans the name and refuses it if it is invalid.
+"""
+
+import re
+import unicodedata
+
+from msgspec import Meta
+
+_BIDI_CONTROLS = frozenset("\u202a\u202b\u202c\u202d\u202e\u2066\u2067\u2068\u2069")
+"""Characters that change the direction of the text around a name."""
+
+_BLANK = frozenset("\u115f\u1160\u2800\u3164\uffa0")
+"""Letters and symbols that show nothing."""
+
+_INVISIBLE = frozenset(("Cc", "Cf", "Mn", "Me", "Zs", "Zl", "Zp"))
+"""Unicode categories of characters that show nothing by themselves."""
+
+_DASHES = re.compile(r"[-\s]*\s[-\s]*")
+
+
+def name_limits(min_length: int, max_length: int) -> Meta:
+    """Return the limits of a name's length, which count after the name was cleaned."""
+    return Meta(
+        extra={"display_name": (min_length, max_length)},
+        extra_json_schema={"minLength": min_length, "maxLength": max_length},
+    )
+
+
+def clean_name(name: str) -> str:
+    """Return a name without outer white space, and with one space for each run of white space."""
+    return " ".join(name.split())
+
+
+def name_problem(name: str, min_length: int, max_length: int) -> tuple[str, str] | None:
+    """Return the error code and the text for an invalid name, or None for a valid one.
+
+    `name` was cleaned before.
+    """
+    if not min_length <= len(name) <= max_length:
+        if min_length:
+            return (
+                "BASE_TYPE_BAD_LENGTH",
+                f"Must be between {min_length} and {max_length} in length.",
+            )
+        return "BASE_TYPE_MAX_LENGTH", f"Must be {max_length} or fewer in length."
+    if any(unicodedata.category(char) == "Cc" or char in _BIDI_CONTROLS for char in name):
+        return "NAME_INVALID_CHARACTERS", "Must not contain control characters."
+    if name and all(char in _BLANK or unicodedata.category(char) in _INVISIBLE for char in name):
+        return "NAME_INVISIBLE", "Must contain a visible character."
+    return None
+
+
+def text_channel_name(name: str) -> str:
+    """Return the name of a text channel: in lower case, and with a hyphen for each space."""
+    # Python would turn Turkish İ into an i with a second dot.
+    return _DASHES.sub("-", name.lower().replace("i\u0307", "i"))

@@ -1,0 +1,163 @@
+"""Request bodies that create and change guilds (Discord reference, "Guild resource")."""
+
+from collections.abc import Iterable
+from typing import Annotated, Any, Literal
+
+from msgspec import UNSET, Meta, Struct, UnsetType
+
+from hearth.core.guilds.channels import ChannelCreateForm
+from hearth.core.guilds.display_names import name_limits
+from hearth.core.guilds.roles import RoleCreate
+from hearth.core.serialization import Bits, Form, Snowflake
+from hearth.core.validation import FormProblem
+from hearth.core.wire_names import wire_name
+
+GuildName = Annotated[str, name_limits(2, 100)]
+VerificationLevel = Literal[0, 1, 2, 3, 4]
+ContentFilterLevel = Literal[0, 1, 2]
+NotificationLevel = Literal[0, 1]
+AfkTimeout = Literal[60, 300, 900, 1800, 3600]
+Locale = Literal[
+    "ar", "bg", "cs", "da", "de", "el", "en-GB", "en-US", "es-419", "es-ES", "fi", "fr", "he",
+    "hi", "hr", "hu", "id", "it", "ja", "ko", "lt", "nl", "no", "pl", "pt-BR", "ro", "ru",
+    "sv-SE", "th", "tr", "uk", "vi", "zh-CN", "zh-TW",
+]  # fmt: skip
+
+MUTABLE_FEATURES = frozenset(
+    {"COMMUNITY", "DISCOVERABLE", "INVITES_DISABLED", "RAID_ALERTS_DISABLED"}
+)
+"""Features that members can turn on and off."""
+
+_DEFAULTS: dict[str, Any] = {
+    "verification_level": 0,
+    "default_message_notifications": 0,
+    "explicit_content_filter": 0,
+    "preferred_locale": "en-US",
+    "afk_timeout": 300,
+    "system_channel_flags": 0,
+    "premium_progress_bar_enabled": False,
+}
+"""Values of a new guild. A null in a request asks for them."""
+
+_NULLABLE = (
+    "description",
+    "afk_channel_id",
+    "system_channel_id",
+    "rules_channel_id",
+    "public_updates_channel_id",
+    "safety_alerts_channel_id",
+)
+
+
+class GuildPatch(Form, kw_only=True):
+    """Body of update_guild. `region` is accepted for old clients and has no effect."""
+
+    name: GuildName | UnsetType = UNSET
+    description: Annotated[str, Meta(max_length=300)] | UnsetType | None = UNSET
+    region: Annotated[str, Meta(max_length=100)] | UnsetType | None = UNSET
+    verification_level: VerificationLevel | UnsetType | None = UNSET
+    default_message_notifications: NotificationLevel | UnsetType | None = UNSET
+    explicit_content_filter: ContentFilterLevel | UnsetType | None = UNSET
+    preferred_locale: Locale | UnsetType | None = UNSET
+    afk_timeout: AfkTimeout | UnsetType | None = UNSET
+    afk_channel_id: Snowflake | UnsetType | None = UNSET
+    system_channel_id: Snowflake | UnsetType | None = UNSET
+    system_channel_flags: Bits | UnsetType | None = UNSET
+    rules_channel_id: Snowflake | UnsetType | None = UNSET
+    public_updates_channel_id: Snowflake | UnsetType | None = UNSET
+    safety_alerts_channel_id: Snowflake | UnsetType | None = UNSET
+    premium_progress_bar_enabled: bool | UnsetType | None = UNSET
+    features: Annotated[list[str | None], Meta(max_length=1521)] | UnsetType | None = UNSET
+    owner_id: Snowflake | UnsetType = UNSET
+    icon: str | UnsetType | None = UNSET
+    splash: str | UnsetType | None = UNSET
+    banner: str | UnsetType | None = UNSET
+    discovery_splash: str | UnsetType | None = UNSET
+    home_header: str | UnsetType | None = UNSET
+
+    def values(self) -> dict[str, Any]:
+        """Return the requested fields of `Guild`, except for features and owner."""
+        values: dict[str, Any] = {}
+        if self.name is not UNSET:
+            values["name"] = self.name
+        for name, new in _DEFAULTS.items():
+            value = getattr(self, name)
+            if value is not UNSET:
+                values[name] = new if value is None else value
+        for name in _NULLABLE:
+            value = getattr(self, name)
+            if value is not UNSET:
+                values[name] = value or None
+        return values
+
+
+@wire_name("ChannelOfNew")
+class InitialChannelForm(ChannelCreateForm, kw_only=True):
+    """A channel of a new guild. Other parts of the request refer to it by the placeholder `id`."""
+
+    id: Snowflake | None = None
+    flags: Bits | UnsetType | None = UNSET
+
+
+@wire_name("RoleOfNew")
+class InitialRoleForm(RoleCreate, kw_only=True):
+    """A role of a new guild. The first one is @everyone, and `id` is a placeholder."""
+
+    id: Snowflake | None = None
+
+
+class GuildCreate(Form, kw_only=True):
+    """Body of create_my_guild (discord-userdoccers, "Create guild")."""
+
+    name: GuildName
+    description: Annotated[str, Meta(max_length=300)] | None = None
+    region: Annotated[str, Meta(max_length=100)] | None = None
+    verification_level: VerificationLevel | None = None
+    default_message_notifications: NotificationLevel | None = None
+    explicit_content_filter: ContentFilterLevel | None = None
+    preferred_locale: Locale | None = None
+    roles: Annotated[list[InitialRoleForm], Meta(max_length=250)] | None = None
+    channels: Annotated[list[InitialChannelForm], Meta(max_length=500)] | None = None
+    afk_channel_id: Snowflake | None = None
+    afk_timeout: AfkTimeout | None = None
+    system_channel_id: Snowflake | None = None
+    system_channel_flags: Bits | None = None
+    icon: str | UnsetType | None = UNSET
+
+    def values(self) -> dict[str, Any]:
+        """Return the requested fields of `Guild` that contain no channel ID."""
+        names = ("name", "description", *_DEFAULTS)
+        found = {name: getattr(self, name, None) for name in names}
+        return {name: value for name, value in found.items() if value is not None}
+
+    def problems(self) -> Iterable[FormProblem]:
+        """Yield the errors of the channels and roles."""
+        for name, forms in (("channels", self.channels), ("roles", self.roles)):
+            for index, form in enumerate(forms or ()):
+                for path, code, text in form.problems():
+                    yield (name, index, *path), code, text
+
+
+Position = Annotated[int, Meta(ge=0, le=(1 << 31) - 1)]
+
+
+class RolePosition(Struct, kw_only=True):
+    """The new position of a role. Without ID or position, nothing changes."""
+
+    id: Snowflake | None = None
+    position: Position | None = None
+
+
+class RoleMove(Struct, kw_only=True):
+    """Body of move_guild_role: the role whose place the moved role takes."""
+
+    target_id: Snowflake
+
+
+class ChannelPosition(Struct, kw_only=True):
+    """The new place of a channel, and whether it copies the overwrites of its category."""
+
+    id: Snowflake | None = None
+    position: Position | UnsetType | None = UNSET
+    parent_id: Snowflake | UnsetType | None = UNSET
+    lock_permissions: bool | None = None

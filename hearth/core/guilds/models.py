@@ -1,0 +1,357 @@
+"""Guilds, and snapshots with everything that a permission check needs."""
+
+from collections.abc import Iterable
+from typing import Annotated
+
+from msgspec import UNSET, Meta, Struct, UnsetType
+from msgspec.structs import replace
+
+from hearth.core.community.scheduled_events.models import ScheduledEvent
+from hearth.core.guilds.channels import Channel
+from hearth.core.guilds.members import Hold, Member
+from hearth.core.guilds.roles import Role, RoleObject, role_object
+from hearth.core.messages.dms.models import Recipient
+from hearth.core.messages.expressions.emojis import Emoji, EmojiObject, emoji_object
+from hearth.core.messages.expressions.stickers import Sticker, StickerObject, sticker_object
+from hearth.core.moderation.automod.models import AutomodRule
+from hearth.core.moderation.raids import IncidentsObject
+from hearth.core.oauth.integrations import Integration
+from hearth.core.serialization import Snowflake, timestamp
+from hearth.core.threads.models import Thread
+from hearth.core.users.models import User
+from hearth.core.users.presence import SharedPresence
+from hearth.core.voice.models import Call, StageInstance, VoiceChannel, VoiceState
+from hearth.core.voice.soundboard import Sound
+from hearth.core.webhooks.models import Webhook
+from hearth.core.wire_names import wire_name
+
+
+@wire_name("Guild")
+class Guild(Struct, frozen=True, gc=False, kw_only=True):
+    """A guild (Discord reference, "Guild resource"). The @everyone role has the ID of the guild."""
+
+    id: int
+    name: str
+    owner_id: int
+    icon: str | None = None
+    description: str | None = None
+    afk_channel_id: int | None = None
+    afk_timeout: int = 300
+    system_channel_id: int | None = None
+    system_channel_flags: int = 0
+    rules_channel_id: int | None = None
+    verification_level: int = 0
+    default_message_notifications: int = 0
+    explicit_content_filter: int = 0
+    preferred_locale: str = "en-US"
+    mfa_level: int = 0
+    nsfw_level: int = 0
+    features: tuple[str, ...] = ()
+    public_updates_channel_id: int | None = None
+    safety_alerts_channel_id: int | None = None
+    premium_progress_bar_enabled: bool = False
+    splash: str | None = None
+    discovery_splash: str | None = None
+    banner: str | None = None
+    widget_enabled: bool = False
+    widget_channel_id: int | None = None
+    widget_code: str | None = None
+    """The invite that the widget shows."""
+    bots_capped: bool = False
+    """Whether a bot never has more rights than the person who added it."""
+    home_header: str | None = None
+    vanity_code: str | None = None
+    invites_disabled_until_ms: int | None = None
+    dms_disabled_until_ms: int | None = None
+    raid_protection: bool = True
+    raid_limit: int | None = None
+    """Joins in a minute that raise the alarm; None to follow the guild's normal rate."""
+    raid_detected_at_ms: int | None = None
+    raid_until_ms: int | None = None
+    """Until this time, newcomers wait in the queue."""
+    raid_counts_from_ms: int | None = None
+    """Joins before this time raise no alarm, because a moderator has dealt with them."""
+
+
+class Snapshot(Struct, kw_only=True):
+    """One guild or private channel in memory, after commit `n`.
+
+    A private channel has no guild and no roles, and its `recipients` are also its `members`.
+    `voice_states` are kept by user; `voice_channels`, `stages` and `calls` by channel.
+
+    Most tables are replaced by each commit and never change in place. `members`, `recipients`,
+    `users` and `presences` do change in place, because copying 50,000 rows would block the event
+    loop. After an `await`, read them again.
+    """
+
+    guild: Guild | None
+    channels: dict[int, Channel]
+    roles: dict[int, Role]
+    members: dict[int, Member]
+    users: dict[int, User]
+    presences: dict[int, SharedPresence]
+    recipients: dict[int, Recipient] = {}
+    integrations: dict[int, Integration] = {}
+    """By the ID of the bot."""
+    emojis: dict[int, Emoji] = {}
+    stickers: dict[int, Sticker] = {}
+    automod_rules: dict[int, AutomodRule] = {}
+    sounds: dict[int, Sound] = {}
+    scheduled_events: dict[int, ScheduledEvent] = {}
+    webhooks: dict[int, Webhook] = {}
+    voice_states: dict[int, VoiceState] = {}
+    voice_channels: dict[int, VoiceChannel] = {}
+    stages: dict[int, StageInstance] = {}
+    calls: dict[int, Call] = {}
+    threads: dict[int, Thread] = {}
+    """The active threads. `channels` has no threads."""
+    archived: dict[int, Thread] = {}
+    """Those archived threads that calls have used in the last minutes."""
+    joined: dict[int, list[int]] | None = None
+    """The IDs of active threads by member, from the first use until they change."""
+    n: int = 0
+
+    @property
+    def required_guild(self) -> Guild:
+        """The guild, for code that never runs in a private channel."""
+        assert self.guild is not None
+        return self.guild
+
+    def thread(self, thread_id: int) -> Thread | None:
+        """Return an active thread, or an archived one that is in use."""
+        return self.threads.get(thread_id) or self.archived.get(thread_id)
+
+    def channel(self, channel_id: int) -> Channel | None:
+        """Return a channel, an active thread, or an archived thread that is in use."""
+        found = self.channels.get(channel_id)
+        if found is None and (thread := self.thread(channel_id)) is not None:
+            return thread.channel
+        return found
+
+    def joined_threads(self, user_id: int) -> list[Thread]:
+        """Return the active threads that a user has joined."""
+        if not self.threads:
+            return []
+        if self.joined is None:
+            self.joined = {}
+            for thread_id, thread in self.threads.items():
+                for member_id in thread.members:
+                    self.joined.setdefault(member_id, []).append(thread_id)
+        return [self.threads[thread_id] for thread_id in self.joined.get(user_id, ())]
+
+    def has_joined(self, user_id: int, thread_id: int) -> bool:
+        """Return whether a user is a member of a thread that this snapshot has."""
+        thread = self.thread(thread_id)
+        return thread is not None and user_id in thread.members
+
+    def with_threads(self, threads: Iterable[Thread]) -> "Snapshot":
+        """Return a copy for one read that also has these threads, if their channels exist."""
+        added = {t.channel.id: t for t in threads if t.channel.parent_id in self.channels}
+        return replace(self, archived=added | self.archived)
+
+    def sponsors(self) -> dict[int, int]:
+        """Return the people at whose rights bots are capped, by the ID of the bot."""
+        if self.guild is None or not self.guild.bots_capped:
+            return {}
+        return {bot_id: integration.user_id for bot_id, integration in self.integrations.items()}
+
+    def has_independent_sponsor(self, bot_id: int, owner_id: int) -> bool:
+        """Return whether somebody other than its owner added a bot or took it over."""
+        added = self.integrations.get(bot_id)
+        return added is not None and added.user_id != owner_id
+
+    def is_stranded(self, bot_id: int) -> bool:
+        """Return whether a member is a paused bot, or a capped bot whose sponsor has left."""
+        member = self.members.get(bot_id)
+        if member is not None and member.holds & Hold.OWNER_EXPELLED:
+            return True
+        added = self.integrations.get(bot_id)
+        if added is None or not self.required_guild.bots_capped:
+            return False
+        return member is not None and added.user_id not in self.members
+
+    def can_access(self, user_id: int) -> bool:
+        """Return whether a user may read the guild: a member, but no stranded bot."""
+        return user_id in self.members and not self.is_stranded(user_id)
+
+
+class GuildObject(Struct, gc=False, kw_only=True):
+    """A guild in replies and events. Features that Hearth lacks have empty values."""
+
+    id: str
+    name: str
+    owner_id: str
+    icon: str | None
+    description: str | None
+    afk_channel_id: str | None
+    afk_timeout: int
+    system_channel_id: str | None
+    system_channel_flags: int
+    rules_channel_id: str | None
+    verification_level: int
+    default_message_notifications: int
+    explicit_content_filter: int
+    preferred_locale: str
+    mfa_level: int
+    nsfw_level: int
+    nsfw: bool
+    roles: list[RoleObject]
+    emojis: list[EmojiObject]
+    stickers: list[StickerObject]
+    features: tuple[str, ...]
+    public_updates_channel_id: str | None
+    safety_alerts_channel_id: str | None
+    premium_progress_bar_enabled: bool
+    splash: str | None
+    discovery_splash: str | None
+    banner: str | None
+    home_header: str | None
+    application_id: None = None
+    region: str = "deprecated"
+    widget_enabled: bool = False
+    widget_channel_id: str | None = None
+    max_presences: None = None
+    max_members: int = 500_000
+    max_video_channel_users: int = 25
+    max_stage_video_channel_users: int = 50
+    vanity_url_code: str | None
+    premium_tier: int = 0
+    premium_subscription_count: int = 0
+    incidents_data: IncidentsObject | None
+    approximate_member_count: int | UnsetType = UNSET
+    approximate_presence_count: int | UnsetType = UNSET
+
+
+def _optional_id(value: int | None) -> str | None:
+    return None if value is None else str(value)
+
+
+def incidents_object(guild: Guild) -> IncidentsObject | None:
+    """Return a guild's pauses, which may be over by now. A raid alarm shows as paused invites."""
+    invites_ms = max(guild.invites_disabled_until_ms or 0, guild.raid_until_ms or 0)
+    dms_ms, raid_ms = guild.dms_disabled_until_ms, guild.raid_detected_at_ms
+    if not (invites_ms or dms_ms or raid_ms):
+        return None
+    return IncidentsObject(
+        invites_disabled_until=timestamp(invites_ms) if invites_ms else None,
+        dms_disabled_until=timestamp(dms_ms) if dms_ms else None,
+        raid_detected_at=timestamp(raid_ms) if raid_ms else UNSET,
+    )
+
+
+def guild_object(snapshot: Snapshot, *, with_counts: bool = False) -> GuildObject:
+    """Return a guild with its roles, and with the number of members and online members if asked."""
+    guild = snapshot.required_guild
+    return GuildObject(
+        id=str(guild.id),
+        name=guild.name,
+        owner_id=str(guild.owner_id),
+        icon=guild.icon,
+        description=guild.description,
+        afk_channel_id=_optional_id(guild.afk_channel_id),
+        afk_timeout=guild.afk_timeout,
+        system_channel_id=_optional_id(guild.system_channel_id),
+        system_channel_flags=guild.system_channel_flags,
+        rules_channel_id=_optional_id(guild.rules_channel_id),
+        verification_level=guild.verification_level,
+        default_message_notifications=guild.default_message_notifications,
+        explicit_content_filter=guild.explicit_content_filter,
+        preferred_locale=guild.preferred_locale,
+        mfa_level=guild.mfa_level,
+        nsfw_level=guild.nsfw_level,
+        nsfw=guild.nsfw_level in (1, 3),
+        widget_enabled=guild.widget_enabled,
+        widget_channel_id=_optional_id(guild.widget_channel_id),
+        roles=[role_object(role) for role in snapshot.roles.values()],
+        emojis=[emoji_object(emoji) for emoji in snapshot.emojis.values()],
+        stickers=[sticker_object(sticker) for sticker in snapshot.stickers.values()],
+        features=guild.features,
+        public_updates_channel_id=_optional_id(guild.public_updates_channel_id),
+        safety_alerts_channel_id=_optional_id(guild.safety_alerts_channel_id),
+        premium_progress_bar_enabled=guild.premium_progress_bar_enabled,
+        splash=guild.splash,
+        discovery_splash=guild.discovery_splash,
+        banner=guild.banner,
+        home_header=guild.home_header,
+        vanity_url_code=guild.vanity_code,
+        incidents_data=incidents_object(guild),
+        approximate_member_count=len(snapshot.members) if with_counts else UNSET,
+        approximate_presence_count=len(snapshot.presences) if with_counts else UNSET,
+    )
+
+
+class GuildPreviewObject(Struct, gc=False, kw_only=True):
+    """The preview of a guild, without roles and settings."""
+
+    id: str
+    name: str
+    icon: str | None
+    description: str | None
+    splash: str | None
+    discovery_splash: str | None
+    features: tuple[str, ...]
+    approximate_member_count: int
+    approximate_presence_count: int
+    emojis: list[EmojiObject]
+    stickers: list[StickerObject]
+    home_header: str | None
+
+
+def guild_preview_object(snapshot: Snapshot) -> GuildPreviewObject:
+    """Return the preview of a guild."""
+    guild = snapshot.required_guild
+    return GuildPreviewObject(
+        id=str(guild.id),
+        name=guild.name,
+        icon=guild.icon,
+        description=guild.description,
+        splash=guild.splash,
+        discovery_splash=guild.discovery_splash,
+        home_header=guild.home_header,
+        features=guild.features,
+        approximate_member_count=len(snapshot.members),
+        approximate_presence_count=len(snapshot.presences),
+        emojis=[emoji_object(emoji) for emoji in snapshot.emojis.values()],
+        stickers=[sticker_object(sticker) for sticker in snapshot.stickers.values()],
+    )
+
+
+class MyGuildObject(Struct, gc=False, kw_only=True):
+    """A guild in the list of the caller's guilds, with the caller's `permissions` in the guild."""
+
+    id: str
+    name: str
+    icon: str | None
+    owner: bool
+    permissions: str
+    features: tuple[str, ...]
+    banner: str | None = None
+    approximate_member_count: int | UnsetType = UNSET
+    approximate_presence_count: int | UnsetType = UNSET
+
+
+def my_guild_object(
+    snapshot: Snapshot, user_id: int, permissions: int, with_counts: bool = False
+) -> MyGuildObject:
+    """Return a guild for the list of a member's guilds."""
+    guild = snapshot.required_guild
+    return MyGuildObject(
+        id=str(guild.id),
+        name=guild.name,
+        icon=guild.icon,
+        owner=guild.owner_id == user_id,
+        permissions=str(permissions),
+        features=guild.features,
+        banner=guild.banner,
+        approximate_member_count=len(snapshot.members) if with_counts else UNSET,
+        approximate_presence_count=len(snapshot.presences) if with_counts else UNSET,
+    )
+
+
+class MyGuildsQuery(Struct, kw_only=True):
+    """Query of list_my_guilds."""
+
+    before: Snowflake | None = None
+    after: Snowflake | None = None
+    limit: Annotated[int, Meta(ge=1, le=200)] = 200
+    with_counts: bool = False

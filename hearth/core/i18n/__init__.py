@@ -1,0 +1,1 @@
+"""Translations of server-generated emails, notifications and pages."""

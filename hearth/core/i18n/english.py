@@ -1,0 +1,153 @@
+"""The English texts of emails, notifications and pages that the server writes."""
+
+from typing import Final
+
+from hearth.core.i18n.texts import (
+    AccountEmailTexts,
+    DigestEmailTexts,
+    NotificationTexts,
+    Translations,
+    UnsubscribeTexts,
+)
+
+ENGLISH: Final = Translations(
+    language="en",
+    date="%d %B %Y, %H:%M UTC",
+    reset=AccountEmailTexts(
+        subject="Set a new password",
+        text=("You can set a new password for your account {user} on {server}.",),
+        button="Set a new password",
+        after="The link works once, within an hour. If you did not ask for it, ignore this e-mail:"
+        " your password stays as it is.",
+    ),
+    confirm=AccountEmailTexts(
+        subject="Confirm your e-mail address",
+        text=("The account {user} on {server} wants to use this address.",),
+        button="Confirm the address",
+        after="The link works for one day. If this is not your account, ignore this e-mail.",
+    ),
+    address_changed=AccountEmailTexts(
+        subject="Your e-mail address was changed",
+        text=(
+            "The e-mail address of your account {user} on {server} was changed. This address gets"
+            " no more mail about the account.",
+            "If this was not you, somebody knows your password. Log in, change the password, and"
+            " set your address again. If you cannot log in, ask the person who runs the server.",
+        ),
+        button="Open the settings",
+    ),
+    password_changed=AccountEmailTexts(
+        subject="Your password was changed",
+        text=(
+            "The password of your account {user} on {server} was changed, and your other devices"
+            " were logged out.",
+            "If this was not you, set a new password now.",
+        ),
+        button="Set a new password",
+    ),
+    way_added=AccountEmailTexts(
+        subject="Your account has a new way to log in",
+        text=(
+            "A passkey or an account at another service was added to your account {user} on"
+            " {server}.",
+            "If this was not you, remove it now and change your password. A new password alone"
+            " does not remove it.",
+        ),
+        button="Check your account",
+    ),
+    operator_reset=AccountEmailTexts(
+        subject="An operator has created a password link for your account",
+        text=(
+            "The operator {facts} has created a link that sets a new password for your account"
+            " {user} on {server}. The link works once, within a day.",
+            "If you did not ask for it, contact the people who run the server. Anybody with the"
+            " link can log in as you.",
+        ),
+        button="Check your account",
+    ),
+    login=AccountEmailTexts(
+        subject="New log-in to your account",
+        text=(
+            "Somebody logged in to your account {user} on {server}.",
+            "{facts}",
+            "If this was you, there is nothing to do. If not, log out this device and change your"
+            " password.",
+        ),
+        button="See your devices",
+    ),
+    alert=AccountEmailTexts(
+        subject="{server} needs your attention",
+        text=("Your server {server} reports:",),
+        button="Open the chat",
+        after="You get this mail as an operator of this server, and again each week while the"
+        " problem lasts.",
+    ),
+    device="{client} on {system}",
+    unknown_device="An unknown device",
+    login_facts="{device}, {date}",
+    login_facts_address="{device}, from the address {address}, {date}",
+    digest=DigestEmailTexts(
+        subject="{missed} on {server}",
+        intro="You missed {missed} on {server}.",
+        mentions=("{count} mention", "{count} mentions"),
+        direct=("{count} direct message", "{count} direct messages"),
+        both="{mentions} and {direct}",
+        heading="Direct messages from {name}",
+        more="And {count} more.",
+        open="Open {server}",
+        why="You get this e-mail because you have not read these messages on any device.",
+        often="Choose how often",
+        stop="Stop these e-mails",
+    ),
+    unsubscribe=UnsubscribeTexts(
+        ask="Stop these e-mails?",
+        ask_text="You will get no more e-mails about missed mentions and direct messages. E-mails"
+        " about your account still arrive.",
+        stop="Stop these e-mails",
+        done="You will get no more of these e-mails",
+        done_text="You can turn them on again in the settings, under Notifications.",
+        invalid="This link is not valid",
+        invalid_text="To stop these e-mails, open the settings and choose Notifications.",
+    ),
+    raid_alert=(
+        "**Possible raid:** {count} accounts joined in a short time. They and all further "
+        "newcomers can only read until a moderator decides under Community settings → Raids."
+    ),
+    notifications=NotificationTexts(
+        hidden={
+            "message": "New messages",
+            "mention": "New mention",
+            "dm": "New direct message",
+            "call": "Incoming call",
+            "reminder": "Reminder",
+            "read": "Read on another device",
+        },
+        messages=("{count} message", "{count} messages"),
+        and_more="{text} and {count} more",
+        burst=(
+            "{messages} messages in {count} community",
+            "{messages} messages in {count} communities",
+        ),
+        burst_body="{name} in {place}: {text}",
+        call="{name} is calling",
+        unknown="unknown",
+        day="%b %d, %Y",
+        time="%H:%M %Z",
+        spoiler="(spoiler)",
+        voice_message="Voice message",
+        sticker="Sticker: {name}",
+        images=("Picture", "{count} pictures"),
+        video="Video",
+        file="File: {name}",
+        event_soon=("The event starts in {count} minute.", "The event starts in {count} minutes."),
+        event_started="The event has started.",
+        widget_online="{count} online",
+        widget_join="Join the community",
+        reminder="Reminder: message from {name}",
+        reminder_lost="A message that you saved was deleted, or you can't read it any more.",
+        not_sent="A scheduled message wasn't sent",
+        not_sent_text="Open Hearth to change it or send it again.",
+        test="Notifications work",
+        test_text="This device gets notifications from this server.",
+    ),
+)

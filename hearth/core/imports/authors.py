@@ -1,0 +1,142 @@
+"""Rules for the people of an imported guild: their IDs, their names, and moves of authorship."""
+
+import hashlib
+import re
+from collections.abc import Iterator, Mapping
+
+from msgspec.structs import replace
+
+from hearth.core.encryption import keyed_hash
+from hearth.core.guilds import display_names
+from hearth.core.imports.claims.models import AuthorReassignment, ImportOrigin
+from hearth.core.imports.foreign import ForeignUser
+from hearth.core.messages.models import Message
+from hearth.core.text.unicode import truncate
+from hearth.core.users import usernames
+from hearth.core.users.models import User
+
+MAX_NAME_LENGTH = 32
+"""Maximum characters of a name."""
+
+ALL_GUILDS = -1
+"""Stands for all foreign communities. None of them has this ID."""
+
+PURGED = -2
+"""Stands for this server, in the objection that records the purge of an account."""
+
+_MENTION = re.compile(r"<@(!?)([0-9]{1,19})>")
+
+_REPLACEMENT_ID_BASE = 1 << 56
+"""IDs that replace foreign ones lie between this and its double: in 2015 and early 2016."""
+
+
+def hash_author_id(key: bytes, guild_id: int, foreign_id: int) -> str:
+    """Return the keyed hash of a person in one foreign community, or in `ALL_GUILDS`.
+
+    The service is no part of it: an export of Hearth has the IDs that an earlier import brought.
+    """
+    return keyed_hash(key, "imported author", f"{guild_id}/{foreign_id}".encode())[:16].hex()
+
+
+def author_hashes(key: bytes, origin: ImportOrigin, foreign_id: int) -> tuple[str, str]:
+    """Return the marks of a person for this origin's community, and for all communities."""
+    return hash_author_id(key, origin.foreign_id, foreign_id), hash_author_id(
+        key, ALL_GUILDS, foreign_id
+    )
+
+
+def derive_author_id(guild_id: int, id_hash: str, attempt: int) -> int:
+    """Return an ID for an author who cannot keep theirs. It tells nothing about the foreign ID."""
+    digest = hashlib.sha256(f"{guild_id}/{id_hash}/{attempt}".encode()).digest()
+    return _REPLACEMENT_ID_BASE + int.from_bytes(digest[:7])
+
+
+def clean_display_name(text: str | None) -> str | None:
+    """Return a foreign name as it can be shown, or None if nothing visible is left."""
+    spaced = display_names.clean_name((text or "")[: MAX_NAME_LENGTH * 4])
+    kept = (each for each in spaced if display_names.name_problem(f"a{each}", 0, 2) is None)
+    name = truncate("".join(kept).encode(errors="replace").decode(), MAX_NAME_LENGTH).strip()
+    return None if display_names.name_problem(name, 1, MAX_NAME_LENGTH) else name
+
+
+def fold_names(*texts: str | None) -> str:
+    """Return names in the form in which a search finds them."""
+    return "\n".join(dict.fromkeys(usernames.normalize_username(text) for text in texts if text))
+
+
+def build_anonymous_user(id: int, guild_id: int) -> User:
+    """Return an imported author who asked for deletion."""
+    # Names of accounts have no capitals, so this one takes no name away, and no log-in finds it.
+    return User(
+        id=id, username=f"Imported-{id:x}", imported_in=guild_id, imported_name="deleted_user"
+    )
+
+
+def build_imported_user(id: int, guild_id: int, foreign: ForeignUser, nick: str | None) -> User:
+    """Return an imported author under the name that their messages had."""
+    name = clean_display_name(foreign.global_name)
+    username = clean_display_name(foreign.username) or name or "unknown"
+    return replace(
+        build_anonymous_user(id, guild_id),
+        imported_name=username,
+        global_name=nick or name,
+        bot=foreign.bot,
+    )
+
+
+def referenced_user_ids(message: Message) -> Iterator[int]:
+    """Yield the IDs that a claim could move in a message, or has moved."""
+    if not message.by_webhook:
+        yield message.author_id
+    yield from message.mentions
+    if "<@" in message.content:
+        yield from (int(each[2]) for each in _MENTION.finditer(message.content))
+    yield from (each.author_id for each in message.moves or ())
+
+
+def original_author_id(message: Message) -> int:
+    """Return the author that a message had before any claim."""
+    return next((each.author_id for each in message.moves or () if each.wrote), message.author_id)
+
+
+def reattribute(message: Message, claimers: Mapping[int, int | None]) -> Message:
+    """Return a message as it is with these accounts for imported authors; None means no claim.
+
+    The message remembers each move, so the next call can take it back.
+    """
+    for move in message.moves or ():
+        if claimers.get(move.author_id, move.user_id) != move.user_id:
+            rest = tuple(each for each in message.moves or () if each != move)
+            message = _apply_reassignment(message, move, move.user_id, move.author_id, rest)
+    for author_id in dict.fromkeys(referenced_user_ids(message)):
+        user_id, moves = claimers.get(author_id), message.moves or ()
+        if user_id is None or any(move.author_id == author_id for move in moves):
+            continue
+        wrote = message.author_id == author_id and not message.by_webhook
+        # If a message mentions both, an undo could not tell the two apart.
+        mentioned = _mentions_user(message, author_id) and not _mentions_user(message, user_id)
+        if wrote or mentioned:
+            move = AuthorReassignment(author_id, user_id, wrote, mentioned)
+            message = _apply_reassignment(message, move, author_id, user_id, (*moves, move))
+    return message
+
+
+def _mentions_user(message: Message, user_id: int) -> bool:
+    text = message.content
+    return user_id in message.mentions or f"<@{user_id}>" in text or f"<@!{user_id}>" in text
+
+
+def _apply_reassignment(
+    message: Message,
+    move: AuthorReassignment,
+    old: int,
+    new: int,
+    moves: tuple[AuthorReassignment, ...],
+) -> Message:
+    if move.mentioned:
+        text = message.content.replace(f"<@{old}>", f"<@{new}>")
+        mentions = dict.fromkeys(new if mention == old else mention for mention in message.mentions)
+        text = text.replace(f"<@!{old}>", f"<@!{new}>")
+        message = replace(message, content=text, mentions=tuple(mentions))
+    author_id = new if move.wrote else message.author_id
+    return replace(message, author_id=author_id, moves=moves or None)

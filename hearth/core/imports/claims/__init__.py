@@ -1,0 +1,1 @@
+"""Models for imported authors and the claims on them."""

@@ -1,0 +1,153 @@
+"""Requests and replies about imported authors and the claims on them."""
+
+from typing import Annotated, Literal
+
+from msgspec import Meta, Struct
+
+from hearth.core.serialization import Snowflake
+from hearth.core.users.models import UserObject
+from hearth.core.wire_names import wire_name
+
+Name = Annotated[str, Meta(max_length=100)]
+Secret = Annotated[str, Meta(max_length=500)]
+
+
+@wire_name("VisitorAsked")
+class ClaimGreetingForm(Struct, kw_only=True):
+    """Body of greet_imported_author: a personal `link`, or the `username` to send one to."""
+
+    link: Secret = ""
+    username: Name = ""
+
+
+@wire_name("claims.GreetingObject")
+class ClaimGreetingObject(Struct, kw_only=True):
+    """The reply to a visitor: whether the bot sends links, and the author of their link."""
+
+    service: str
+    bot: bool
+    author: UserObject | None = None
+
+
+@wire_name("ClaimAsked")
+class ClaimForm(Struct, kw_only=True):
+    """Body of claim_imported_author.
+
+    `send_code`, `code` and `request` name the author by `author_id` or `username`. `secret` is the
+    code, the end of the personal link, or the code of the log-in, which also needs its `state`.
+    """
+
+    step: Literal["send_code", "code", "link", "start_login", "login", "request"]
+    author_id: Snowflake | None = None
+    username: Name = ""
+    secret: Secret = ""
+    state: Secret = ""
+    note: Annotated[str, Meta(max_length=300)] = ""
+
+
+class ClaimOutcome(Struct, kw_only=True):
+    """The result of a step: `sent`, `started` with the `url` to open, `requested` or `claimed`."""
+
+    result: str
+    author: UserObject | None = None
+    url: str | None = None
+
+
+class MyAuthorObject(Struct, kw_only=True):
+    """An author whom the caller has claimed or asked for. `moving` lasts until messages show it."""
+
+    author: UserObject
+    claimed: bool
+    moving: bool = False
+
+
+class MyClaimsObject(Struct, kw_only=True):
+    """The caller's authors in a guild, and the proofs that work there."""
+
+    service: str
+    bot: bool
+    login: bool
+    authors: list[MyAuthorObject]
+
+
+class AuthorsQuery(Struct, kw_only=True):
+    """Query of list_imported_authors. `with_counts` asks for each author's `message_count`."""
+
+    query: Name = ""
+    claimed: bool | None = None
+    after: Snowflake = 0
+    limit: Annotated[int, Meta(ge=1, le=200)] = 50
+    with_counts: bool = False
+
+
+class AuthorObject(Struct, kw_only=True):
+    """An imported author as administrators see them. `roles` are the old ones that still exist.
+
+    `message_count` stops at 10,000. It is null for claimed authors, and while the search index is
+    behind.
+    """
+
+    id: str
+    user: UserObject
+    roles: list[str]
+    banned: bool
+    claimed_by: UserObject | None = None
+    proof: str | None = None
+    restored: bool = False
+    moving: bool = False
+    message_count: int | None = None
+
+
+class ClaimRequestObject(Struct, kw_only=True):
+    """A claim that waits. With a `proof`, it waits only because the author is banned."""
+
+    author: AuthorObject
+    user: UserObject
+    note: str
+    proof: str | None
+    created_at: str
+
+
+class InvitationObject(Struct, kw_only=True):
+    """The address for everybody, if there is one, and the time until which the bot works."""
+
+    url: str | None
+    bot_until: str | None
+
+
+class AuthorsObject(Struct, kw_only=True):
+    """A page of a guild's authors. The first page also has the open requests."""
+
+    service: str
+    total: int
+    claimed: int
+    authors: list[AuthorObject]
+    requests: list[ClaimRequestObject]
+    invitation: InvitationObject
+
+
+@wire_name("AuthorStep")
+class AuthorActionForm(Struct, kw_only=True):
+    """Body of steer_imported_author. `assign` and `decline` need the `user_id`."""
+
+    step: Literal["assign", "decline", "release", "restore", "link", "erase"]
+    user_id: Snowflake | None = None
+
+
+@wire_name("AuthorStepped")
+class AuthorActionResult(Struct, kw_only=True):
+    """The `url` of a personal link, or the names of what `restore` gave and could not give."""
+
+    url: str | None = None
+    given: list[str] = []
+    skipped: list[str] = []
+
+
+@wire_name("InvitationStep")
+class InvitationActionForm(Struct, kw_only=True):
+    """Body of steer_invitation. `post` needs `channel_id` and `content`, `set_bot` a `token`."""
+
+    step: Literal["create", "post", "set_bot", "forget_bot"]
+    channel_id: Snowflake | None = None
+    content: Annotated[str, Meta(max_length=2000)] = ""
+    token: Annotated[str, Meta(max_length=200)] = ""

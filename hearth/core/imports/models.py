@@ -1,0 +1,168 @@
+"""The stored state of imports.
+
+An `ImportRun` is one run, from its check to its end. A community can have several. The ledger
+(`ImportedEntity`, `ImportedPage`) belongs to the community, and lists all that has ever come over.
+Nothing in the ledger comes a second time, so changes and deletions made here stay.
+"""
+
+from enum import StrEnum
+from typing import Literal
+
+from msgspec import Struct
+
+from hearth.core.imports.foreign import ImportLoss
+from hearth.core.wire_names import wire_name
+
+SourceKind = Literal["discord", "dce", "slack", "hearth"]
+"""Discord's API, DiscordChatExporter's files, Slack's export, or the export of another Hearth."""
+
+
+class SourceSpec(Struct, frozen=True, kw_only=True):
+    """Everything that is needed to open a source."""
+
+    kind: str
+    path: str = ""
+    """A folder or zip file: absolute, or relative to the import folder, which it must not leave."""
+    guild_id: int | None = None
+    """The community, if the source has several."""
+    token: str = ""
+    """The token of the bot, for the kind "discord"."""
+    address: str | None = None
+    """Another running Hearth that takes the place of Discord."""
+
+    def __repr__(self) -> str:
+        return f"SourceWish(kind={self.kind!r})"
+
+
+class ImportStatus(StrEnum):
+    """The states of an import. They are stored, so never change them."""
+
+    CHECKING = "checking"
+    CHECKED = "checked"
+    FAILED = "failed"
+    """The check has failed. Nothing was written."""
+    RUNNING = "running"
+    PAUSED = "paused"
+    STOPPED = "stopped"
+    """The source or the disk has failed. The import can be resumed."""
+    FOLLOWING = "following"
+    """Everything has come over, and new messages are fetched now and then."""
+    DONE = "done"
+    UNDOING = "undoing"
+    UNDONE = "undone"
+
+
+DRAFT_STATES = frozenset({ImportStatus.CHECKING, ImportStatus.CHECKED, ImportStatus.FAILED})
+"""The states of an import that has not started."""
+
+BUSY_STATES = frozenset(
+    {ImportStatus.CHECKING, ImportStatus.RUNNING, ImportStatus.FOLLOWING, ImportStatus.UNDOING}
+)
+"""The states in which a task works on the import."""
+
+
+class ImportCounts(Struct, frozen=True, kw_only=True):
+    """Numbers of things that an import expects, or has brought."""
+
+    channels: int = 0
+    """Categories do not count."""
+    threads: int = 0
+    roles: int = 0
+    emojis: int = 0
+    stickers: int = 0
+    members: int = 0
+    messages: int = 0
+    files: int = 0
+    file_bytes: int = 0
+
+
+class ClosedChannel(Struct, frozen=True):
+    """A channel whose source does not know who could see it."""
+
+    id: int
+    name: str
+
+
+class PreflightResult(Struct, frozen=True, kw_only=True):
+    """The result of the check."""
+
+    counts: ImportCounts
+    exact: bool = True
+    duration_s: int = 0
+    needed_bytes: int = 0
+    again: bool = False
+    closed: tuple[ClosedChannel, ...] = ()
+    losses: tuple[ImportLoss, ...] = ()
+
+
+@wire_name("Import")
+class ImportRun(Struct, frozen=True, kw_only=True):
+    """One run of an import."""
+
+    id: int
+    state: str = ImportStatus.CHECKING.value
+    kind: str
+    path: str = ""
+    address: str | None = None
+    token: bytes | None = None
+    """The sealed token of the bot, until the import no longer needs it."""
+    source_guild_id: int | None = None
+    guild_id: int | None = None
+    """The community, once the check knows it. It exists only after the start."""
+    name: str = ""
+    owner_id: int | None = None
+    follow: bool = False
+    open_channels: bool = False
+    checked: PreflightResult | None = None
+    done: ImportCounts = ImportCounts()
+    messages_read: int = 0
+    """The number of messages that were read, including those that were here already."""
+    phase: str = ""
+    channel: str = ""
+    """The name of the channel that is being read."""
+    losses: tuple[ImportLoss, ...] = ()
+    reason: str = ""
+    """The reason of the states FAILED and STOPPED."""
+    subject: str = ""
+    worked_ms: int = 0
+    started_at_ms: int | None = None
+    fetched_at_ms: int | None = None
+    """The time up to which everything has come over."""
+
+    @property
+    def is_reimport(self) -> bool:
+        """Whether this run adds to a community that another run has created."""
+        return self.checked is not None and self.checked.again
+
+
+@wire_name("ImportCursor")
+class ImportCursor(Struct, frozen=True, gc=False, kw_only=True):
+    """The newest message that a run has read in a channel or thread."""
+
+    import_id: int
+    channel_id: int
+    last_id: int
+
+
+@wire_name("ImportedThing")
+class ImportedEntity(Struct, frozen=True, gc=False, kw_only=True):
+    """Something that has come over.
+
+    `kind` is "guild", "thread", or "part" for a role, channel, emoji or sticker. The `id` of
+    "guild" is that of the import that created the community. "gap CHANNEL_ID" is a message that
+    lacks files.
+    """
+
+    guild_id: int
+    kind: str
+    id: int
+
+
+@wire_name("ImportedPage")
+class ImportedPage(Struct, frozen=True, gc=False, kw_only=True):
+    """Messages of one channel that have come over. `ids` has 8 bytes for each, ascending."""
+
+    channel_id: int
+    first_id: int
+    last_id: int
+    ids: bytes

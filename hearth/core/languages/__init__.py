@@ -1,1 +1,0 @@
-"""Texts that the server writes to people: one file for each language."""

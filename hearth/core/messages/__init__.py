@@ -1,0 +1,1 @@
+"""Message models and events, and the interface of the message log."""

@@ -1,0 +1,1 @@
+"""Models, events and access rules for DMs and group DMs."""

@@ -1,0 +1,1 @@
+"""Tracking and redacting copies of deleted messages, titles and names."""

@@ -1,0 +1,1 @@
+"""Models for custom emojis and stickers."""

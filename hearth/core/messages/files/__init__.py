@@ -1,0 +1,1 @@
+"""Attachments and images: models, file formats and storage interfaces."""

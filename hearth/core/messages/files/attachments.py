@@ -1,0 +1,301 @@
+"""Files of messages (Discord reference, "Attachment").
+
+A file has three names on its way. Its bytes are a **blob**, stored under their hash. It is an
+**upload** until a message has it, and then an **attachment**.
+"""
+
+import hmac
+import re
+from collections.abc import Callable
+from typing import Annotated
+from unicodedata import normalize
+from urllib.parse import quote, urlencode
+
+from msgspec import UNSET, Meta, Struct, UnsetType
+
+from hearth.core.encryption import keyed_hash
+from hearth.core.messages.files.filenames import display_filename, url_filename
+from hearth.core.messages.files.media_headers import MediaInfo
+from hearth.core.serialization import Snowflake
+from hearth.core.wire_names import wire_name
+
+MAX_ATTACHMENTS = 10
+"""Maximum files of a message."""
+
+IS_SPOILER, IS_ANIMATED = 1 << 3, 1 << 5
+"""Flags of an attachment (Discord reference, "Attachment Flags")."""
+
+DIRECT_UPLOAD_PREFIX = "direct."
+"""The beginning of the name of an upload that goes straight to the bucket. Others have no dot."""
+
+HOUR_S = 3600
+SIGNED_URL_TTL_S = 25 * HOUR_S
+"""Time for which an address works, from the beginning of the hour in which it was signed."""
+
+
+class Attachment(Struct, frozen=True, gc=False, array_like=True, kw_only=True):
+    """An attachment as the record of its message stores it. New fields go to the end.
+
+    `filename` is the name in addresses, `title` the name as written where it differs.
+    """
+
+    id: int
+    filename: str
+    size: int
+    blob: bytes
+    content_type: str | None = None
+    width: int | None = None
+    height: int | None = None
+    placeholder: str | None = None
+    description: str | None = None
+    title: str | None = None
+    duration_ms: int | None = None
+    animated: bool = False
+    waveform: str | None = None
+
+
+@wire_name("StoredFile")
+class StoredFile(Struct, frozen=True, gc=False, kw_only=True):
+    """The database row of an attachment, by which its address finds the blob.
+
+    `message_id` is None until the journal has reached the message. `user_id` is the sender, None
+    for files of early versions. `scheduled_id` is the scheduled message that has the file.
+    With `reader_id`, only this user can renew the address: an interaction has the file.
+    """
+
+    id: int
+    channel_id: int
+    blob: bytes
+    size: int
+    filename: str
+    content_type: str | None = None
+    message_id: int | None = None
+    user_id: int | None = None
+    title: str | None = None
+    scheduled_id: int | None = None
+    reader_id: int | None = None
+
+
+@wire_name("PendingUpload")
+class PendingUpload(MediaInfo, frozen=True, gc=False, kw_only=True):
+    """An upload that is sent before its message. `blob` is None until the bytes have arrived."""
+
+    name: str
+    channel_id: int
+    user_id: int
+    created_at_ms: int
+    filename: str
+    size: int
+    blob: bytes | None = None
+
+
+class PreparedFiles(Struct, gc=False):
+    """The attachments of a message, the rows to store for new ones, and the uploads they use up."""
+
+    files: tuple[Attachment, ...] = ()
+    rows: list[StoredFile] = []
+    used: list[PendingUpload] = []
+
+
+class Upload(MediaInfo, frozen=True, gc=False, kw_only=True):
+    """An upload that came with a request. `part` is the name of its form field."""
+
+    part: str
+    filename: str
+    blob: bytes
+    size: int
+
+    @property
+    def number(self) -> int | None:
+        """The n of the field files[n], by which `attachments` refers to the file."""
+        found = re.fullmatch(r"files\[(\d{1,10})\]", self.part)
+        return None if found is None else int(found[1])
+
+
+class MediaLimits(Struct, frozen=True, kw_only=True):
+    """Limits on files: bytes of one file, and bytes per user and hour, per user, and per guild.
+
+    0 stands for no limit on the last two. `allowed` and `denied` list content types (image/png,
+    image/*) and endings (.exe). If `allowed` is empty, all types are allowed.
+    """
+
+    file_bytes: int = 100 << 20
+    user_bytes_per_hour: int = 2 << 30
+    user_bytes: int = 0
+    guild_bytes: int = 0
+    allowed: tuple[str, ...] = ()
+    denied: tuple[str, ...] = ()
+
+    def allows(self, filename: str, content_type: str | None) -> bool:
+        """Return whether messages may have a file of this name, as written, and of this type."""
+        name = normalize("NFKC", display_filename(filename)).lower().rstrip(". ")
+        names = (name, url_filename(filename).lower())
+        kind = content_type or "application/octet-stream"
+        family = f"{kind.partition('/')[0]}/*"
+
+        def matches(patterns: tuple[str, ...]) -> bool:
+            return any(
+                any(name.endswith(pattern) for name in names)
+                if pattern.startswith(".")
+                else pattern in (kind, family)
+                for pattern in patterns
+            )
+
+        return not matches(self.denied) and (not self.allowed or matches(self.allowed))
+
+
+class AttachmentRequest(Struct, kw_only=True):
+    """A file that a message is to have, with its description.
+
+    `id` is the n of the form field files[n], or the ID of an attachment that the message has
+    already. It means nothing if `uploaded_filename` names a file that was sent before.
+    """
+
+    id: Snowflake | UnsetType = UNSET
+    filename: Annotated[str, Meta(max_length=1024)] | UnsetType | None = UNSET
+    description: Annotated[str, Meta(max_length=1024)] | UnsetType | None = UNSET
+    title: Annotated[str, Meta(max_length=1024)] | UnsetType | None = UNSET
+    uploaded_filename: Annotated[str, Meta(max_length=1024)] | UnsetType | None = UNSET
+    is_spoiler: bool | UnsetType | None = UNSET
+    duration_secs: Annotated[float, Meta(ge=0, le=(1 << 31) - 1)] | UnsetType | None = UNSET
+    waveform: Annotated[str, Meta(max_length=400)] | UnsetType | None = UNSET
+    """The last two describe a voice message: its length, and its waveform in base64."""
+
+
+class AttachmentObject(Struct, gc=False, kw_only=True, omit_defaults=True):
+    """An attachment as it is shown. `url` and `proxy_url` expire."""
+
+    id: str
+    filename: str
+    size: int
+    url: str
+    proxy_url: str
+    content_type: str | UnsetType = UNSET
+    width: int | UnsetType = UNSET
+    height: int | UnsetType = UNSET
+    placeholder: str | UnsetType = UNSET
+    placeholder_version: int | UnsetType = UNSET
+    description: str | UnsetType = UNSET
+    title: str | UnsetType = UNSET
+    duration_secs: float | UnsetType = UNSET
+    waveform: str | UnsetType = UNSET
+    flags: int | UnsetType = UNSET
+
+
+UrlSigner = Callable[[int, int, str], str]
+"""Signs path and query of an attachment with this channel, ID and name."""
+
+
+def attachment_object(
+    attachment: Attachment, channel_id: int, origin: str, urls: UrlSigner
+) -> AttachmentObject:
+    """Return an attachment as it is shown."""
+    path = urls(channel_id, attachment.id, attachment.filename)
+    return AttachmentObject(
+        id=str(attachment.id),
+        filename=attachment.filename,
+        size=attachment.size,
+        url=f"{origin}/cdn/{path}",
+        proxy_url=f"{origin}/media/{path}",
+        content_type=attachment.content_type or UNSET,
+        width=attachment.width or UNSET,
+        height=attachment.height or UNSET,
+        placeholder=attachment.placeholder or UNSET,
+        placeholder_version=1 if attachment.placeholder else UNSET,
+        description=attachment.description or UNSET,
+        title=attachment.title or UNSET,
+        duration_secs=attachment.duration_ms / 1000 if attachment.duration_ms else UNSET,
+        waveform=attachment.waveform or UNSET,
+        flags=_flags(attachment) or UNSET,
+    )
+
+
+def _flags(attachment: Attachment) -> int:
+    spoiler = attachment.filename.startswith("SPOILER_")
+    return IS_SPOILER * spoiler | IS_ANIMATED * attachment.animated
+
+
+def sign_attachment_path(key: bytes, wall_s: int, channel_id: int, id: int, filename: str) -> str:
+    """Return `attachments/CHANNEL/ID/NAME?ex&is&hm`.
+
+    The address stays the same for an hour, so that browsers cache the file.
+    It works for another day.
+    """
+    since = wall_s - wall_s % HOUR_S
+    until = since + SIGNED_URL_TTL_S
+    path = f"attachments/{channel_id}/{id}/{quote(filename)}"
+    query = {"ex": f"{until:x}", "is": f"{since:x}", "hm": _signature(key, path, until, since)}
+    return f"{path}?{urlencode(query)}"
+
+
+def has_valid_signature(
+    key: bytes, wall_s: float, path: str, ex: str, since: str, signature: str
+) -> bool:
+    """Return whether an address was signed here and has not expired.
+
+    `sign_attachment_path` wrote `path`.
+    """
+    if not re.fullmatch(r"[0-9a-f]{1,12}/[0-9a-f]{1,12}", f"{ex}/{since}"):
+        return False
+    until, issued = int(ex, 16), int(since, 16)
+    expected = _signature(key, path, until, issued)
+    return hmac.compare_digest(expected.encode(), signature.encode()) and wall_s < until
+
+
+def _signature(key: bytes, path: str, until: int, since: int) -> str:
+    return keyed_hash(key, "attachment", f"{path} {until} {since}".encode()).hex()
+
+
+# Files that are sent before their message (discord-userdoccers, "Cloud uploads")
+
+
+@wire_name("UploadWish")
+class UploadRequest(Struct, kw_only=True):
+    """A file that the client is about to send."""
+
+    filename: Annotated[str, Meta(min_length=1, max_length=1024)]
+    file_size: Annotated[int, Meta(ge=0, le=1 << 40)]
+    id: Annotated[str, Meta(max_length=1024)] | int | UnsetType | None = UNSET
+
+
+class UploadsCreate(Struct, kw_only=True):
+    """Body of create_attachments."""
+
+    files: Annotated[list[UploadRequest], Meta(min_length=1, max_length=MAX_ATTACHMENTS)]
+
+
+@wire_name("UploadPlace")
+class UploadTargetObject(Struct, gc=False, kw_only=True):
+    """The address for the bytes of a file, and the name by which its message refers to it."""
+
+    upload_url: str
+    upload_filename: str
+    id: str | int | UnsetType = UNSET
+
+
+@wire_name("UploadPlaces")
+class UploadTargetsObject(Struct, gc=False, kw_only=True):
+    """One place for each file, in the order of the request."""
+
+    attachments: list[UploadTargetObject]
+
+
+class RefreshUrls(Struct, kw_only=True):
+    """Body of refresh_attachment_urls."""
+
+    attachment_urls: Annotated[
+        list[Annotated[str, Meta(max_length=2048)]], Meta(min_length=1, max_length=50)
+    ]
+
+
+class RefreshedUrl(Struct, gc=False, kw_only=True):
+    """An old address and its new one, which is null if the caller may not see the file."""
+
+    original: str
+    refreshed: str | None
+
+
+class RefreshedUrls(Struct, gc=False, kw_only=True):
+    """One entry for each address, in the order of the request."""
+
+    refreshed_urls: list[RefreshedUrl]

@@ -1,0 +1,104 @@
+"""Finds the location in TIFF and raw photos, and in the Exif and XMP blocks of other files.
+
+The camera's name and its maker notes stay, because programs need them to develop a raw photo.
+Sources: TIFF 6.0, BigTIFF, Exif 2.32, ISO 6709.
+"""
+
+import re
+from collections.abc import Iterator
+from typing import Literal
+
+from hearth.core.messages.files.strip_metadata.edits import Edit, FileData
+
+MAX_DIRECTORIES, MAX_ENTRIES = 10_000, 1_000
+
+MAX_GPS_VALUES = 4_096
+"""Limit on the length of a GPS tag. The longest ones are short texts."""
+
+TAG_BYTES = 64 << 10
+"""Length of the start of a video in which coordinates are looked for as text."""
+
+_GPS = 0x8825
+_NESTED = (0x014A, 0x8769)
+"""Tags that point to more directories: SubIFDs and Exif."""
+
+_LOCATION_TAGS = (0x02BC, 0x83BB, 0x8649, 0xCD41)
+"""Tags with XMP, IPTC, Photoshop resources and content credentials."""
+
+_TYPE_BYTES = {3: 2, 8: 2, 4: 4, 9: 4, 11: 4, 13: 4, 5: 8, 10: 8, 12: 8, 16: 8, 17: 8, 18: 8}
+
+_EXIF = [
+    re.compile(start + rb"(?=II\*\0|MM\0\*)", re.DOTALL)
+    for start in (rb"Exif\0\0", rb"\0TTW....", rb"8BIM\x04\x22\0\0....")
+]
+_IPTC = re.compile(rb"8BIM\x04\x04\0\0(....)(?=\x1c)", re.DOTALL)
+_COORDINATES = re.compile(rb"(?:[+-]\0?(?:\d\0?){1,3}\.\0?(?:\d\0?){2,20}){2}")
+"""Latitude and longitude in ASCII or UTF-16, as converters copy them from a phone's video."""
+
+
+def tiff_edits(data: FileData) -> Iterator[Edit]:
+    """Clean a TIFF file, and the JPEG previews in it."""
+    yield from directory_edits(data, 0)
+    yield from block_edits(data)
+
+
+def edits(data: FileData) -> Iterator[Edit]:
+    """Clean a raw photo that is no TIFF, or a Photoshop, AVI, FLV or WMV file."""
+    yield from block_edits(data)
+    for found in _COORDINATES.finditer(data, 0, TAG_BYTES):
+        yield found.start(), found.end(), re.sub(rb"\d", b"0", found[0])
+
+
+def block_edits(data: FileData) -> Iterator[Edit]:
+    """Clean Exif, IPTC and XMP blocks, wherever they are."""
+    for pattern in _EXIF:
+        for found in pattern.finditer(data):
+            yield from directory_edits(data, found.end())
+    for found in _IPTC.finditer(data):
+        yield found.end(), found.end() + int.from_bytes(found[1]), b""
+    at, closing = 0, b"</x:xmpmeta>"
+    while (start := data.find(b"<x:xmpmeta", at)) >= 0 and (at := data.find(closing, start)) >= 0:
+        at += len(closing)
+        yield start, at, b" " * (at - start)
+
+
+def directory_edits(data: FileData, base: int, *, is_gps: bool = False) -> Iterator[Edit]:
+    """Clean the TIFF structure at `base`. With `is_gps`, its first directory is the location."""
+    order: Literal["little", "big"] = "little" if data[base : base + 2] == b"II" else "big"
+
+    def number(at: int, size: int) -> int:
+        return int.from_bytes(data[at : at + size], order)
+
+    word, count_bytes = (8, 8) if number(base + 2, 2) == 43 else (4, 2)
+    entry_bytes = 4 + 2 * word
+
+    def is_valid(entry: int, is_gps: bool) -> bool:
+        limit = MAX_GPS_VALUES if is_gps else len(data)
+        return 1 <= number(entry + 2, 2) <= max(_TYPE_BYTES) and number(entry + 4, word) <= limit
+
+    pending, seen = [(number(base + word, word), is_gps)], {0}
+    while pending and len(seen) < MAX_DIRECTORIES:
+        offset, is_gps = pending.pop()
+        if offset in seen:
+            continue
+        seen.add(offset)
+        first = base + offset + count_bytes
+        end = min(first + number(base + offset, count_bytes) * entry_bytes, len(data))
+        entries = range(first, end, entry_bytes)
+        valid = [entry for entry in entries[:MAX_ENTRIES] if is_valid(entry, is_gps)]
+        if 2 * len(valid) < len(entries):
+            continue  # An editor has left a stale offset, which can point into the pixels.
+        for entry in valid:
+            tag, unit = number(entry, 2), _TYPE_BYTES.get(number(entry + 2, 2), 1)
+            count, value = number(entry + 4, word), entry + 4 + word
+            if unit * count > word:
+                value = base + number(value, word)
+            if is_gps or tag in _LOCATION_TAGS:
+                yield value, value + unit * count, b""
+            elif tag == _GPS or tag in _NESTED:
+                starts = range(value, value + unit * min(count, 64), unit)
+                pending += [(number(at, unit), tag == _GPS) for at in starts]
+        if is_gps:
+            yield base + offset, end, b""
+        else:
+            pending.append((number(end, word), False))

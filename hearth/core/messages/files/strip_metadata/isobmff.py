@@ -1,0 +1,227 @@
+"""Finds metadata in files that consist of boxes: MP4, QuickTime, HEIC, AVIF, CR3 and JPEG XL.
+
+Sources: ISO 14496-12, ISO 23008-12, ISO 18181-2, the XMP specification (part 3).
+"""
+
+import re
+import struct
+from collections.abc import Iterator
+from itertools import islice, repeat
+from typing import NamedTuple
+
+from hearth.core.messages.files.images import sniff_image_type
+from hearth.core.messages.files.strip_metadata import embedded
+from hearth.core.messages.files.strip_metadata.edits import Edit, FileData, MalformedFileError
+
+MAX_DEPTH = 6
+
+_CONTAINERS = frozenset({b"moov", b"trak", b"mdia", b"mpvd"})
+"""`mpvd` is the video of a motion photo."""
+
+_REMOVED = frozenset({b"free", b"skip", b"sefd", b"Exif", b"xml ", b"brob", b"jumb", b"jbrd"})
+"""Padding, where dashcams and editors leave metadata, Samsung's trailer, and JPEG XL's metadata."""
+
+_KEPT_USER_DATA = frozenset(b"name titl chpl kind tagc hnti hinf \xa9nam \xa9ART \xa9alb".split())
+
+_PRIVATE_ITEM = re.compile(rb"[+-]\d{1,3}\.\d+[+-]\d{1,3}\.\d+|\d{4}-\d\d-\d\dT\d\d")
+"""Coordinates or a time among the tags of a song."""
+
+_TELEMETRY = re.compile(rb"GPS ?[(:]|latitude ?:|G[PN](RMC|GGA),")
+"""Subtitles in which drones and dashcams log their position."""
+
+_PRIVATE_UUIDS = frozenset(
+    {
+        bytes.fromhex("be7acfcb97a942e89c71999491e3afac"),  # XMP
+        bytes.fromhex("d8fec3d61b0e483c92975828877ec481"),  # Content credentials
+        bytes.fromhex("33c7a4d2b81d4723a0baf1a3e097ad38"),  # IPTC
+        b"JpgTiffExif->JP2",
+    }
+)
+_CANON = bytes.fromhex("85c0b687820f11e08111f4ce462b6a48")
+
+_NO_EXIF = b"\0\0\0\0MM\0*\0\0\0\x08\0\0\0\0\0\0"
+"""An Exif item of HEIC or AVIF that says nothing. Some decoders refuse an invalid one."""
+
+
+class _Box(NamedTuple):
+    """A box: its name, the position of its header, and the bounds of its content."""
+
+    name: bytes
+    header: int
+    start: int
+    end: int
+
+    def to_padding(self) -> tuple[Edit, Edit]:
+        """Return the edits that turn the box into padding."""
+        return (self.header + 4, self.header + 8, b"free"), (self.start, self.end, b"")
+
+
+def edits(data: FileData) -> Iterator[Edit]:
+    """Clean a file. The title and cover of music stay."""
+    root = _Box(b"", 0, 0, len(data))
+    yield from _child_edits(data, root, 0, 0)
+    if sniff_image_type(data[:64]) is not None and not _find_box(
+        data, root, b"mdat"
+    ):  # A damaged photo.
+        yield from embedded.block_edits(data)
+
+
+def _child_edits(data: FileData, parent: _Box, base: int, depth: int) -> Iterator[Edit]:
+    """Clean the boxes in `parent`. The positions of samples count from `base`."""
+    for box in _iter_boxes(data, parent.start, parent.end):
+        name, _, start, end = box
+        if name == b"trak":
+            yield from _telemetry_edits(data, parent, box, base)
+        if name in _CONTAINERS and depth < MAX_DEPTH:
+            yield from _child_edits(data, box, start if name == b"mpvd" else base, depth + 1)
+        elif name in (b"mvhd", b"tkhd", b"mdhd"):  # The times of creation and modification.
+            yield start + 4, min(end, start + (20 if data[start : start + 1] == b"\1" else 12)), b""
+        elif name == b"udta":
+            yield from _user_data_edits(data, box)
+        elif (
+            name == b"meta"
+            and depth == 0
+            and _find_box(data, box._replace(start=start + 4), b"iinf")
+        ):
+            try:
+                yield from _metadata_items(data, start + 4, end)
+            except (MalformedFileError, IndexError):
+                yield from embedded.block_edits(data)
+        elif name == b"uuid":
+            yield from _uuid_edits(data, box, is_top=depth == 0)
+        elif name == b"gps ":  # The index of a dashcam's positions, which lie between the frames.
+            for at, size in _iter_table(data, box, 8, ">II"):
+                if data[at + 4 : at + 12] == b"freeGPS ":
+                    yield at + 8, at + size, b""
+        elif name == b"meta" or name in _REMOVED:
+            yield from box.to_padding()
+
+
+def _uuid_edits(data: FileData, box: _Box, *, is_top: bool) -> Iterator[Edit]:
+    kind = data[box.start : box.start + 16]
+    if kind == _CANON:
+        for inner in _iter_boxes(data, box.start + 16, box.end):
+            if inner.name == b"CMT4":
+                yield from embedded.directory_edits(data, inner.start, is_gps=True)
+            elif inner.name == b"CNTH":
+                yield from inner.to_padding()
+    elif kind in _PRIVATE_UUIDS or (is_top and sniff_image_type(data[:64]) is not None):
+        yield box.start + 16, box.end, b""
+
+
+def _user_data_edits(data: FileData, parent: _Box) -> Iterator[Edit]:
+    """Keep only titles and chapters: each maker has its own boxes for location and camera."""
+    for box in _iter_boxes(data, parent.start, parent.end):
+        # Some programs move the notes of a phone (handler `mdta`) to the place of a song's title.
+        if box.name == b"meta" and b"mdta" not in data[box.start : box.start + 32]:
+            tags = _find_box(data, box._replace(start=box.start + 4), b"ilst")
+            for tag in _iter_boxes(data, tags.start, tags.end) if tags else ():
+                if tag.name != b"covr" and _PRIVATE_ITEM.search(data, tag.start, tag.end):
+                    yield from tag.to_padding()
+        elif box.name not in _KEPT_USER_DATA:
+            yield from box.to_padding()
+
+
+def _telemetry_edits(data: FileData, movie: _Box, track: _Box, base: int) -> Iterator[Edit]:
+    """Clean a track in which an action camera, a drone or a phone logs its sensors."""
+    handler = _find_box(data, track, b"mdia", b"hdlr")
+    kind = data[handler.start + 8 : handler.start + 12] if handler else b""
+    if kind in (b"text", b"sbtl"):
+        for start, end in _iter_samples(data, track, base):
+            if _TELEMETRY.search(data, start, end):
+                yield start, end, b""
+    elif kind in (b"meta", b"camm") and data[8:12] != b"crx ":  # CR3 has its white balance there.
+        yield from ((start, end, b"") for start, end in _iter_samples(data, track, base))
+        if not _find_box(data, movie, b"mvex"):  # Fragments would refer to a missing track.
+            yield from track.to_padding()
+
+
+def _iter_samples(data: FileData, track: _Box, base: int) -> Iterator[tuple[int, int]]:
+    """Yield start and end of each sample of a track."""
+    size_box, runs, narrow, wide = (
+        _find_box(data, track, b"mdia", b"minf", b"stbl", name)
+        for name in (b"stsz", b"stsc", b"stco", b"co64")
+    )
+    if size_box is None or runs is None or (chunks := narrow or wide) is None:
+        return
+    fixed = int.from_bytes(data[size_box.start + 4 : size_box.start + 8])
+    sizes = repeat((fixed,), len(data) // fixed) if fixed else _iter_table(data, size_box, 12, ">I")
+    counts, count = {first: count for first, count, _ in _iter_table(data, runs, 8, ">III")}, 0
+    for number, (offset,) in enumerate(_iter_table(data, chunks, 8, ">I" if narrow else ">Q"), 1):
+        count, at = counts.get(number, count), min(base + offset, len(data))
+        for (size,) in islice(sizes, count):
+            yield at, at + size
+            at += size
+
+
+def _iter_table(data: FileData, box: _Box, skip: int, row: str) -> Iterator[tuple[int, ...]]:
+    rows = data[box.start + skip : box.end]
+    return struct.iter_unpack(row, rows[: len(rows) - len(rows) % struct.calcsize(row)])
+
+
+def _metadata_items(data: FileData, start: int, end: int) -> Iterator[Edit]:
+    """Yield where the metadata items of a `meta` box have their data."""
+    inside = {name: (at, after) for name, _, at, after in _iter_boxes(data, start, end)}
+    if b"iinf" not in inside or b"iloc" not in inside:
+        raise MalformedFileError
+    at, after = inside[b"iinf"]
+    wide = data[at] > 0
+    replacements: dict[int, bytes] = {}
+    for name, _, info, _ in _iter_boxes(data, at + (8 if wide else 6), after):
+        if name == b"infe" and data[info] >= 2:
+            id_bytes = 2 if data[info] == 2 else 4
+            kind = data[info + 6 + id_bytes : info + 10 + id_bytes]
+            if kind in (b"Exif", b"mime"):
+                item = int.from_bytes(data[info + 4 : info + 4 + id_bytes])
+                replacements[item] = _NO_EXIF if kind == b"Exif" else b""
+    stored = inside.get(b"idat", (0, 0))[0]
+    for item, in_idat, offset, length in _iter_extents(data, inside[b"iloc"][0]):
+        if item in replacements:
+            begin = offset + (stored if in_idat else 0)
+            yield begin, begin + length if length else len(data), replacements[item]
+
+
+def _iter_extents(data: FileData, at: int) -> Iterator[tuple[int, bool, int, int]]:
+    """Yield item, whether its place counts from `idat`, place and length of each extent."""
+    version = data[at]
+    sizes = data[at + 4], data[at + 5]
+    offset_size, length_size, base_size = sizes[0] >> 4, sizes[0] & 15, sizes[1] >> 4
+    index_size = sizes[1] & 15 if version else 0
+    at += 6
+
+    def number(size: int) -> int:
+        nonlocal at
+        if at + size > len(data):
+            raise MalformedFileError
+        at += size
+        return int.from_bytes(data[at - size : at])
+
+    for _ in range(number(2 if version < 2 else 4)):
+        item = number(2 if version < 2 else 4)
+        in_idat = bool(version and number(2) & 15)
+        number(2)  # where the data is, if it is in another file
+        base = number(base_size)
+        for _ in range(number(2)):
+            number(index_size)
+            offset = base + number(offset_size)
+            yield item, in_idat, offset, number(length_size)
+
+
+def _find_box(data: FileData, parent: _Box, name: bytes, *deeper: bytes) -> _Box | None:
+    for box in _iter_boxes(data, parent.start, parent.end):
+        if box.name == name:
+            return _find_box(data, box, *deeper) if deeper else box
+    return None
+
+
+def _iter_boxes(data: FileData, at: int, end: int) -> Iterator[_Box]:
+    """Yield the boxes up to the first damaged one."""
+    while at + 8 <= end:
+        length, name, inside = int.from_bytes(data[at : at + 4]), data[at + 4 : at + 8], at + 8
+        if length == 1:
+            length, inside = int.from_bytes(data[at + 8 : at + 16]), at + 16
+        after = end if length == 0 else at + length
+        if after < inside:
+            return
+        yield _Box(name, at, inside, min(after, end))
+        at = after

@@ -1,0 +1,253 @@
+"""Copies the segments of a PNG, JPEG, GIF or WebP file that belong to the image.
+
+Pixels, color profiles and animation stay as they are. Only the orientation survives, because
+a photo would lie on its side without it. Data behind the end of an image is dropped.
+
+Damaged files are no error. As decoders do, this file skips bytes that fit nowhere. A file that only
+begins as an image and has no pixels stays as it is, up to the first trace of metadata in it.
+
+Sources: PNG (W3C, third edition), JPEG (ITU T.81), GIF89a, WebP container specification, Exif 2.32.
+"""
+
+import re
+import struct
+import zlib
+from collections.abc import Callable, Iterator
+from enum import Enum
+
+from hearth.core.messages.files.strip_metadata.edits import FileData, MalformedFileError
+
+
+class SegmentAction(Enum):
+    """The treatment of a segment of a file."""
+
+    KEEP = 1
+    PIXELS = 2
+    """Keep it. It proves that the file is an image."""
+    DROP = 3
+
+
+KEEP, PIXELS, DROP = SegmentAction
+
+Segment = tuple[int, int, SegmentAction | bytes]
+"""Start, end and fate of a segment, or the bytes that replace it."""
+
+_PNG_KEPT = frozenset(
+    b"IHDR PLTE IDAT IEND tRNS gAMA cHRM sRGB iCCP cICP mDCV cLLI sBIT bKGD pHYs"
+    b" acTL fcTL fdAT".split()
+)
+_WEBP_KEPT = frozenset({b"VP8 ", b"VP8L", b"VP8X", b"ALPH", b"ANIM", b"ANMF", b"ICCP"})
+_GIF_LOOPS = frozenset({b"NETSCAPE2.0", b"ANIMEXTS1.0"})
+
+_TRACE = re.compile(
+    rb"Exif\0\0|eXIf(?:II|MM)|EXIF.{4}(?:Exif|II|MM)|<\?xpacket begin|<x:xmpmeta", re.DOTALL
+)
+"""The beginning of Exif or XMP metadata, wherever it stands."""
+
+
+def stripped_parts(type: str, data: FileData) -> list[memoryview | bytes]:
+    """Return the file without its metadata, in parts that share the memory of `data`."""
+    view = memoryview(data)
+    kept: list[memoryview | bytes] = []
+    has_pixels = False
+    try:
+        for start, end, action in _PARSERS[type](data):
+            if isinstance(action, bytes):
+                kept.append(action)
+            elif action is not DROP:
+                kept.append(view[start:end])
+                has_pixels = has_pixels or action is PIXELS
+    except (MalformedFileError, IndexError):
+        pass  # The file ends here, or nothing behind can be read.
+    if has_pixels:
+        return kept
+    trace = _TRACE.search(data)
+    return [view if trace is None else view[: trace.start()]]
+
+
+def _png_segments(data: FileData) -> Iterator[Segment]:
+    yield 0, 8, KEEP
+    at = 8
+    while True:
+        end = at + 12 + int.from_bytes(data[at : at + 4])
+        name = data[at + 4 : at + 8]
+        if not name.isalpha():
+            raise MalformedFileError
+        if name == b"eXIf":
+            yield at, end, _png_chunk(_minimal_exif(data[at + 8 : end - 4]))
+        elif name == b"IDAT":
+            yield at, end, PIXELS
+        else:
+            yield at, end, KEEP if name in _PNG_KEPT else DROP
+        at = end
+        if name == b"IEND":
+            return
+
+
+def _png_chunk(exif: bytes) -> bytes:
+    if not exif:
+        return b""
+    named = b"eXIf" + exif
+    return len(exif).to_bytes(4) + named + zlib.crc32(named).to_bytes(4)
+
+
+def _jpeg_segments(data: FileData) -> Iterator[Segment]:
+    yield 0, 2, KEEP
+    at = 2
+    while True:
+        at = data.find(b"\xff", at)
+        if at < 0 or at + 4 > len(data):
+            break
+        marker = data[at + 1]
+        if marker == 0xD9:
+            break
+        end = at + 2 + int.from_bytes(data[at + 2 : at + 4])
+        if marker in (0x00, 0xFF) or end < at + 4:  # padding, or a damaged segment
+            at += 1
+            continue
+        if end > len(data):
+            break
+        if marker == 0xDA:
+            end = _scan_end(data, end)
+            yield at, end, PIXELS
+        elif marker == 0xE1 and data[at + 4 : at + 10] == b"Exif\0\0":
+            yield at, end, _jpeg_exif_segment(_minimal_exif(data[at + 10 : end]))
+        else:
+            yield (
+                at,
+                end,
+                KEEP if _is_essential_jpeg_segment(marker, data[at + 4 : at + 16]) else DROP,
+            )
+        at = end
+    # If the photo is cut short, decoders need the end marker to show the part that is there.
+    yield at, at, b"\xff\xd9"
+
+
+def _jpeg_exif_segment(exif: bytes) -> bytes:
+    return b"\xff\xe1" + (len(exif) + 8).to_bytes(2) + b"Exif\0\0" + exif if exif else b""
+
+
+def _is_essential_jpeg_segment(marker: int, begin: bytes) -> bool:
+    """Return whether a segment belongs to the image. Color information does, notes do not."""
+    if 0xE0 <= marker <= 0xEF:
+        return begin.startswith((b"JFIF\0", b"ICC_PROFILE\0", b"Adobe"))
+    return marker != 0xFE
+
+
+def _scan_end(data: FileData, at: int) -> int:
+    """Return where the coded data of a scan ends: at the next marker, or at the end of the file."""
+    while True:
+        at = data.find(b"\xff", at)
+        if at < 0:
+            return len(data)
+        if at + 1 == len(data):
+            return at
+        follows = data[at + 1]
+        if follows and not 0xD0 <= follows <= 0xD7 and follows != 0xFF:
+            return at
+        at += 1 if follows == 0xFF else 2
+
+
+def _gif_segments(data: FileData) -> Iterator[Segment]:
+    at = 13 + _color_table_size(data[10])
+    yield 0, at, KEEP
+    while (found := _GIF_BLOCK.search(data, at)) is not None:
+        start, kind = found.start(), found[0]
+        if kind == b"\x3b":
+            yield start, start + 1, KEEP
+            return
+        if kind == b"\x2c":
+            at = _blocks_end(data, start + 11 + _color_table_size(data[start + 9]))
+            yield start, at, PIXELS
+        else:
+            at = _blocks_end(data, start + 2)
+            loops = data[start + 1] == 0xFF and data[start + 3 : start + 14] in _GIF_LOOPS
+            yield start, at, KEEP if loops or data[start + 1] == 0xF9 else DROP
+
+
+_GIF_BLOCK = re.compile(rb"[\x21\x2c\x3b]")
+"""An extension, an image, or the end."""
+
+
+def _color_table_size(flags: int) -> int:
+    """Return the length of a GIF's color table."""
+    return 3 << (flags & 7) + 1 if flags & 0x80 else 0
+
+
+def _blocks_end(data: FileData, at: int) -> int:
+    """Return where a series of GIF sub-blocks ends. One that is cut short ends behind the file."""
+    while at < len(data) and data[at]:
+        at += 1 + data[at]
+    return at + 1
+
+
+def _webp_segments(data: FileData) -> Iterator[Segment]:
+    end = min(8 + int.from_bytes(data[4:8], "little"), len(data))
+    chunks: list[tuple[int, int, bytes]] = []
+    exif = b""
+    at = 12
+    while at + 8 <= end:
+        name = data[at : at + 4]
+        length = int.from_bytes(data[at + 4 : at + 8], "little")
+        after = at + 8 + length
+        if name == b"EXIF":
+            exif = _webp_chunk(_minimal_exif(data[at + 8 : after].removeprefix(b"Exif\0\0")))
+        elif name in _WEBP_KEPT:
+            chunks.append((at, after, name))
+        at = after + length % 2
+    size = 4 + len(exif) + sum(after - at + (after - at) % 2 for at, after, _ in chunks)
+    yield 0, 12, b"RIFF" + size.to_bytes(4, "little") + b"WEBP"
+    for at, after, name in chunks:
+        if name == b"VP8X":
+            # Bits 3 and 2 of the flags announce Exif and XMP.
+            flags = data[at + 8] & ~0x0C | (0x08 if exif else 0)
+            yield at, after, data[at : at + 8] + bytes([flags]) + data[at + 9 : after]
+        else:
+            yield at, after, PIXELS if name in (b"VP8 ", b"VP8L", b"ANMF") else KEEP
+        if after % 2 and after <= end:
+            yield after, after + 1, b"\0"
+    yield end, len(data), exif
+
+
+def _webp_chunk(exif: bytes) -> bytes:
+    return b"EXIF" + len(exif).to_bytes(4, "little") + exif if exif else b""
+
+
+# Exif: only the orientation stays
+
+
+def _minimal_exif(tiff: bytes) -> bytes:
+    """Return Exif data with nothing but the orientation; empty if the photo is upright."""
+    orientation = _orientation(tiff)
+    if orientation == 1:
+        return b""
+    entry = struct.pack(">HHIHH", _ORIENTATION, 3, 1, orientation, 0)
+    return b"MM\0*\0\0\0\x08\0\x01" + entry + b"\0\0\0\0"
+
+
+_ORIENTATION = 0x0112
+
+
+def _orientation(tiff: bytes) -> int:
+    """Return the orientation that Exif data names; 1 is upright."""
+    order = {b"II*\0": "<", b"MM\0*": ">"}.get(tiff[:4])
+    if order is None:
+        return 1
+    try:
+        (at,) = struct.unpack_from(f"{order}I", tiff, 4)
+        (count,) = struct.unpack_from(f"{order}H", tiff, at)
+        for entry in range(at + 2, at + 2 + 12 * count, 12):
+            tag, _, _, value = struct.unpack_from(f"{order}HHIH", tiff, entry)
+            if tag == _ORIENTATION:
+                return value if 1 <= value <= 8 else 1
+    except struct.error:
+        pass
+    return 1
+
+
+_PARSERS: dict[str, Callable[[FileData], Iterator[Segment]]] = {
+    "png": _png_segments,
+    "jpeg": _jpeg_segments,
+    "gif": _gif_segments,
+    "webp": _webp_segments,
+}

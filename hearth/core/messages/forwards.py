@@ -1,0 +1,42 @@
+"""Forwarded messages as they are stored and shown (Discord reference, "Message snapshot")."""
+
+from msgspec import Raw, Struct, UnsetType
+
+from hearth.core.messages.expressions.stickers import StickerItemObject
+from hearth.core.messages.files.attachments import AttachmentObject
+from hearth.core.users.models import UserObject
+
+
+class Forward(Struct, frozen=True, gc=False, array_like=True, kw_only=True):
+    """Facts about a forwarded message. Its content is in the fields of the forwarding message.
+
+    Search, files and exports thus need no rules of their own. The mentions notify nobody.
+    """
+
+    type: int
+    created_at_ms: int
+    edited_at_ms: int | None = None
+    mentions: tuple[int, ...] = ()
+    mention_roles: tuple[int, ...] = ()
+
+
+class ForwardedObject(Struct, gc=False, kw_only=True):
+    """A message as it was when somebody forwarded it. Its author is not shown."""
+
+    type: int
+    content: str
+    timestamp: str
+    edited_timestamp: str | None
+    mentions: list[UserObject]
+    mention_roles: list[str]
+    embeds: Raw
+    flags: int
+    attachments: tuple[AttachmentObject, ...]
+    components: Raw | tuple[()]
+    sticker_items: list[StickerItemObject] | UnsetType
+
+
+class SnapshotObject(Struct, gc=False):
+    """The content of a forward."""
+
+    message: ForwardedObject

@@ -1,0 +1,1 @@
+"""Models and interfaces for the GIF picker."""

@@ -1,0 +1,276 @@
+"""The port of the message log, and the changes that it stores."""
+
+from collections.abc import Callable, Collection, Sequence
+from enum import IntEnum
+from typing import Protocol
+
+from msgspec import Struct
+
+from hearth.core.messages.models import Message
+
+
+class EntryKind(IntEnum):
+    """The kinds of changes. The journal stores the numbers, so they never change.
+
+    A mark is something that a user adds to a message, such as a reaction. MARK adds and UNMARK
+    removes the mark of one user, and CLEAR removes those of all users. Consumers of the journal
+    ignore kinds that they do not know.
+    """
+
+    CREATE = 0
+    UPDATE = 1
+    DELETE = 2
+    MARK = 3
+    UNMARK = 4
+    CLEAR = 5
+    PIN = 6
+    UNPIN = 7
+    RESTORE = 8
+    """Like CREATE, for a message that was deleted. It is not new, so nobody is notified."""
+    IMPORT = 9
+    """Like CREATE, for a message from another service. It notifies and mentions nobody."""
+
+
+ADDITIONS = frozenset({EntryKind.CREATE, EntryKind.RESTORE, EntryKind.IMPORT})
+"""Changes that add a message."""
+
+REMOVALS = frozenset({EntryKind.DELETE, EntryKind.UNMARK, EntryKind.CLEAR, EntryKind.UNPIN})
+"""Changes that are accepted even if the disk is full, because they free space."""
+
+
+class LogEntry(Struct, gc=False):
+    """One change to the message log.
+
+    `value` is the record of a message, for `ADDITIONS` and UPDATE only. With a CREATE, `nonce`
+    is a key that finds the message's ID for ten minutes. `context` belongs to the caller and comes
+    back unchanged.
+
+    `name` identifies a mark and has 2 to 100 bytes. Its first byte is its family, such as all
+    reactions. A CLEAR with one byte removes the whole family. The first mark of a name also stores
+    its `label`. `limit` limits the different names of a family on a message after a MARK, and the
+    pins of a channel after a PIN; None means no limit. `at_ms` is the time of the mark or pin.
+    """
+
+    kind: EntryKind
+    channel_id: int
+    id: int
+    value: bytes | None = None
+    nonce: bytes | None = None
+    context: object = None
+    name: bytes = b""
+    user_id: int = 0
+    at_ms: int = 0
+    limit: int | None = None
+    label: bytes = b""
+    row: int = 0
+    """The row of the journal, which the log notes in the last entry of each transaction."""
+    low_priority: bool = False
+    """Whether the entry may wait a moment for an urgent one, and share its flush to disk."""
+    backdated: bool = False
+    """Whether a pin goes among the others by its time, instead of on top."""
+
+    def pin_time_ms(self, pins: Sequence[tuple[int, int]]) -> int:
+        """Return a time that none of the channel's `pins` has, because clients page by time."""
+        taken = {at_ms for at_ms, _ in pins}
+        at_ms = self.at_ms if self.backdated else max([self.at_ms, *taken])
+        while at_ms in taken:
+            at_ms += 1
+        return at_ms
+
+
+class MarkCount(Struct, frozen=True, gc=False):
+    """The number of marks of one `name` on a message, and whether the reader's is among them."""
+
+    name: bytes
+    count: int
+    mine: bool
+    label: bytes = b""
+
+
+class MessageMarks(Struct, frozen=True):
+    """The time of a message's pin, and its marks in the order of their first use."""
+
+    pinned_at_ms: int | None = None
+    tallies: tuple[MarkCount, ...] = ()
+
+
+class EntryExistsError(Exception):
+    """The message of a CREATE exists already, or a MARK or PIN was done before."""
+
+
+class EntryNotFoundError(Exception):
+    """The message does not exist, or an UNMARK, CLEAR or UNPIN found nothing to remove."""
+
+
+class EntryLimitError(Exception):
+    """A MARK with a new name, or a PIN, would exceed `most`."""
+
+
+CommitCallback = Callable[[Sequence[tuple[LogEntry, Exception | None]]], None]
+"""Called on the event loop after each batch, with its entries in order. Each entry comes with the
+reason of its failure, or None."""
+
+
+class JournalRow(Struct, frozen=True, gc=False):
+    """One transaction of the log: its number, and its entries as (kind, channel ID, message ID)."""
+
+    n: int
+    entries: tuple[tuple[int, int, int], ...]
+
+
+class MessageLog(Protocol):
+    """The message log: records sorted by channel ID and message ID."""
+
+    def subscribe(self, committed: CommitCallback) -> None:
+        """Call `committed` with the result of every batch from now on."""
+        ...
+
+    def put(self, entry: LogEntry) -> None:
+        """Queue an entry for the next batch. Subscribers get the result.
+
+        Deleting a message also deletes its marks and its pin, in the same transaction. Raises
+        `StorageFullError` at once if free disk space is below the reserve, except for `REMOVALS`.
+        """
+        ...
+
+    def require_space(self) -> None:
+        """Raise the `StorageFullError` that `put` would raise for a new message now."""
+        ...
+
+    def flush_soon(self) -> None:
+        """Begin the next batch without the pause that makes batches larger."""
+        ...
+
+    def get(self, channel_id: int, id: int) -> bytes | None:
+        """Return the newest record, queued or committed; None if it is missing or damaged."""
+        ...
+
+    def get_many(self, places: Sequence[tuple[int, int]]) -> list[bytes]:
+        """Return the records that `get` finds for pairs of channel ID and ID, in their order."""
+        ...
+
+    async def fetch(self, places: Sequence[tuple[int, int]]) -> list[bytes]:
+        """Return what `get_many` returns, also in a worker that must ask the owner."""
+        ...
+
+    async def load_heads(self, channel_ids: Collection[int]) -> None:
+        """Prepare `last_id` and `last_pin_ms` for channels that no snapshot has."""
+        ...
+
+    def last_id(self, channel_id: int) -> int | None:
+        """Return the greatest committed ID of a channel."""
+        ...
+
+    async def page(
+        self,
+        channel_id: int,
+        limit: int,
+        *,
+        before: int | None = None,
+        after: int | None = None,
+    ) -> list[bytes]:
+        """Return up to `limit` committed records, newest first.
+
+        With `before`, they are the newest below this ID; with `after`, the oldest above it.
+        Otherwise, they are the newest of all. Damaged records are left out and do not count.
+        """
+        ...
+
+    async def count_after(self, channel_id: int, after: int, limit: int) -> int:
+        """Return the number of committed records above the ID `after`, at most `limit`."""
+        ...
+
+    async def load_marks(
+        self, channel_id: int, ids: Sequence[int], user_id: int, *, cold: bool = False
+    ) -> dict[int, MessageMarks]:
+        """Return the marks and pins of messages, as seen by `user_id`.
+
+        Messages without any are left out. `ids` must be sorted, in either direction. Pass `cold`
+        for old messages, which may have to be read from a slow disk.
+        """
+        ...
+
+    async def mark_users(
+        self, channel_id: int, id: int, name: bytes, after: int, limit: int
+    ) -> list[int]:
+        """Return up to `limit` users with IDs above `after` who set the mark `name`, ascending."""
+        ...
+
+    async def pins(self, channel_id: int) -> list[tuple[int, int]]:
+        """Return a channel's pins as (epoch milliseconds, message ID), newest first.
+
+        Two pins of a channel never have the same time.
+        """
+        ...
+
+    def pins_nowait(self, channel_id: int) -> list[tuple[int, int]]:
+        """Return what `pins` returns, without giving way to other tasks."""
+        ...
+
+    def last_row(self) -> int:
+        """Return the number of the journal's last row, or 0 if there never was one."""
+        ...
+
+    def is_pinned(self, channel_id: int, id: int) -> bool:
+        """Return whether a message is pinned. Queued changes do not count."""
+        ...
+
+    def last_pin_ms(self, channel_id: int) -> int | None:
+        """Return the time of a channel's newest pin, or None if it has none."""
+        ...
+
+    def find_nonce(self, key: bytes, wall_ms: int) -> int | None:
+        """Return the ID that was created with the nonce `key` in the last ten minutes."""
+        ...
+
+    async def journal(self, after: int, limit: int, entries: int | None = None) -> list[JournalRow]:
+        """Return up to `limit` journal rows with numbers above `after`, ascending.
+
+        The log may stop once these rows have more than `entries` entries together.
+        """
+        ...
+
+    async def trim(self, before: int) -> int:
+        """Delete journal rows with numbers below `before`, but never the last; return the count."""
+        ...
+
+    async def purge(self, channel_id: int) -> int:
+        """Delete all records of a channel in several transactions; return their number.
+
+        An interrupted call can be repeated. The journal does not list these deletions.
+        """
+        ...
+
+    def damaged(self) -> list[tuple[int, int]]:
+        """Return the messages that were found damaged, as (channel ID, message ID), ascending."""
+        ...
+
+    async def channels(self) -> list[int]:
+        """Return the IDs of channels with committed records, ascending."""
+        ...
+
+    def count(self) -> int:
+        """Return the number of committed records."""
+        ...
+
+    def max_id(self) -> int:
+        """Return the greatest committed ID of all channels, or 0 if there was no message yet.
+
+        IDs of deleted messages count while the journal still has them, so the result can be greater
+        than that of every existing message.
+        """
+        ...
+
+    async def check(
+        self, decode: Callable[[bytes], Message], *, tail_rows: int = 10_000
+    ) -> list[str]:
+        """Return a sentence for each fault in records, marks, pins and the journal.
+
+        `decode` raises ValueError for bytes that are no message. The newest `tail_rows` of the
+        journal are compared with the records.
+        """
+        ...
+
+    async def close(self) -> None:
+        """Commit what is queued, then close."""
+        ...

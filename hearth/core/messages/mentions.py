@@ -1,0 +1,135 @@
+"""Finds the users and roles that a message mentions, as far as its sender may mention them.
+
+Sources: Discord reference, "Message formatting" and "Allowed mentions object". They do not cover
+code. Here, code spans and blocks mention nobody, as readers see no mention there. A backslash
+before a mention has no effect. @everyone and @here count anywhere, also within a word.
+"""
+
+import re
+from collections.abc import Mapping
+from typing import Final
+
+from msgspec import Struct
+
+from hearth.core.guilds.roles import Role
+from hearth.core.ids import MAX_ID
+from hearth.core.messages.models import AllowedMentions
+from hearth.core.permissions import P
+from hearth.core.wire_names import wire_name
+
+MAX_MENTIONED_USERS: Final = 100
+"""Maximum users that one message mentions. Further ones are not notified."""
+
+# Linear in practice: a run of backticks matches as a whole or not at all (atomic group), so each
+# length of run can fail to find its end only once.
+_TOKEN: Final = re.compile(
+    r"""
+      \\[\\`]                                           # an escaped backtick opens nothing
+    | (?<!`)```(?s:.+?)```                              # a code block
+    | (?<!`)(?>(?P<run>`+))(?s:.+?)(?<!`)(?P=run)(?!`)  # a code span
+    | <@!?(?P<user>[0-9]{1,19})>
+    | <@&(?P<role>[0-9]{1,19})>
+    | @(?P<everyone>everyone|here)
+    """,
+    re.VERBOSE,
+)
+
+
+class MentionPolicy(Struct, frozen=True, gc=False):
+    """The mentions that `allowed_mentions` permits. `users` and `roles` list IDs; None means all.
+
+    The defaults are those of a message without `allowed_mentions`.
+    """
+
+    everyone: bool = True
+    users: frozenset[int] | None = None
+    roles: frozenset[int] | None = None
+    replied_user: bool = True
+
+
+class ParsedMentions(Struct, frozen=True, gc=False):
+    """The mentions of a message: @everyone or @here, up to 100 users, and roles, each once."""
+
+    everyone: bool = False
+    users: tuple[int, ...] = ()
+    roles: tuple[int, ...] = ()
+
+
+def mention_policy(requested: AllowedMentions | None) -> MentionPolicy:
+    """Return what an `allowed_mentions` field permits; None is a missing field.
+
+    If the field is there, everything that it does not name is forbidden. Its form was checked: it
+    has no IDs of a kind that `parse` permits as a whole.
+    """
+    if requested is None:
+        return MentionPolicy()
+    parse = requested.parse or ()
+    return MentionPolicy(
+        everyone="everyone" in parse,
+        users=None if "users" in parse else frozenset(requested.users or ()),
+        roles=None if "roles" in parse else frozenset(requested.roles or ()),
+        replied_user=bool(requested.replied_user),
+    )
+
+
+def mention_targets(content: str) -> set[str]:
+    """Return the IDs, "everyone" and "here" that a text mentions, whether or not it may."""
+    tokens = _TOKEN.finditer(content) if "@" in content else ()
+    return {
+        name for token in tokens if (name := token["user"] or token["role"] or token["everyone"])
+    }
+
+
+def parse_mentions(
+    content: str,
+    policy: MentionPolicy,
+    roles: Mapping[int, Role],
+    permissions: int,
+    replied_to: int | None = None,
+) -> ParsedMentions:
+    """Return the mentions in `content`, in their order, after the author of the original message.
+
+    `permissions` are the sender's in the channel. MENTION_EVERYONE is needed for @everyone, @here,
+    and roles that are not mentionable. `roles` are the guild's. The users may not exist.
+    """
+    can_mention_everyone = bool(permissions & P.MENTION_EVERYONE)
+    everyone = False
+    users: dict[int, None] = {}
+    role_ids: dict[int, None] = {}
+    if replied_to is not None and policy.replied_user:
+        users[replied_to] = None
+    # Most messages mention nobody.
+    for token in _TOKEN.finditer(content) if "@" in content else ():
+        match token.lastgroup:
+            case "user":
+                user_id = int(token["user"])
+                if user_id <= MAX_ID and (policy.users is None or user_id in policy.users):
+                    users[user_id] = None
+            case "role":
+                role = roles.get(int(token["role"]))
+                # The ID of the @everyone role must not replace the permission for @everyone.
+                if (
+                    role is not None
+                    and role.id != role.guild_id
+                    and (can_mention_everyone or role.mentionable)
+                    and (policy.roles is None or role.id in policy.roles)
+                ):
+                    role_ids[role.id] = None
+            case "everyone":
+                everyone = everyone or (can_mention_everyone and policy.everyone)
+            case _:
+                pass
+    return ParsedMentions(everyone, tuple(users)[:MAX_MENTIONED_USERS], tuple(role_ids))
+
+
+@wire_name("Mention")
+class Mention(Struct, frozen=True, gc=False, kw_only=True):
+    """A message that mentions `target_id`: a user, a role, or the guild for everyone.
+
+    In a private channel, each message mentions the channel. `author_id` is 0 in old rows.
+    """
+
+    channel_id: int
+    message_id: int
+    target_id: int
+    author_id: int = 0

@@ -1,0 +1,613 @@
+"""Messages as they are stored, sent and shown (Discord reference, "Message resource")."""
+
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
+from enum import IntEnum
+from functools import lru_cache
+from typing import Annotated, Any, Literal
+
+from msgspec import UNSET, Meta, Raw, Struct, UnsetType
+
+from hearth.core.bots.components.forms import Components
+from hearth.core.bots.components.serialization import (
+    components_with_files,
+    extract_component_text,
+    find_component_files,
+)
+from hearth.core.bots.components.validation import component_problems
+from hearth.core.bots.interactions.message_metadata import (
+    InteractionRecord,
+    InteractionType,
+    MessageInteractionObject,
+    MetadataObject,
+    metadata_object,
+)
+from hearth.core.guilds.members import Member, PartialMemberObject, partial_member_json
+from hearth.core.ids import created_ms
+from hearth.core.imports.claims.models import AuthorReassignment
+from hearth.core.messages.embeds import (
+    MAX_EMBEDS,
+    Embed,
+    embed_problems,
+    embedded_files,
+    embeds_with_files,
+    refers_to_files,
+)
+from hearth.core.messages.expressions.stickers import StickerItem, StickerItemObject, sticker_item
+from hearth.core.messages.files.attachments import (
+    MAX_ATTACHMENTS,
+    Attachment,
+    AttachmentObject,
+    AttachmentRequest,
+)
+from hearth.core.messages.forwards import Forward, ForwardedObject, SnapshotObject
+from hearth.core.messages.polls.models import Poll, PollCreate, PollObject, poll_object
+from hearth.core.messages.reactions import ReactionObject
+from hearth.core.serialization import (
+    Bits,
+    Form,
+    Nonce,
+    Snowflake,
+    skipping_null,
+    timestamp,
+    to_raw_json,
+)
+from hearth.core.threads.models import ThreadObject
+from hearth.core.users.models import User, UserObject, user_json, user_object
+from hearth.core.validation import FormProblem
+from hearth.core.wire_names import wire_name
+
+
+class MessageType(IntEnum):
+    """The message types of Discord that Hearth uses."""
+
+    DEFAULT = 0
+    RECIPIENT_ADD = 1
+    RECIPIENT_REMOVE = 2
+    CALL = 3
+    CHANNEL_NAME_CHANGE = 4
+    CHANNEL_ICON_CHANGE = 5
+    CHANNEL_PINNED_MESSAGE = 6
+    USER_JOIN = 7
+    GUILD_BOOST = 8
+    CHANNEL_FOLLOW_ADD = 12
+    THREAD_CREATED = 18
+    REPLY = 19
+    CHAT_INPUT_COMMAND = 20
+    THREAD_STARTER_MESSAGE = 21
+    CONTEXT_MENU_COMMAND = 23
+    AUTO_MODERATION_ACTION = 24
+    STAGE_START = 27
+    STAGE_END = 28
+    STAGE_SPEAKER = 29
+    STAGE_TOPIC = 31
+    GUILD_INCIDENT_ALERT_MODE_ENABLED = 36
+    GUILD_INCIDENT_ALERT_MODE_DISABLED = 37
+    GUILD_INCIDENT_REPORT_RAID = 38
+    GUILD_INCIDENT_REPORT_FALSE_ALARM = 39
+    POLL_RESULT = 46
+
+
+USER_MESSAGE_TYPES = frozenset(
+    {
+        MessageType.DEFAULT,
+        MessageType.REPLY,
+        MessageType.CHAT_INPUT_COMMAND,
+        MessageType.CONTEXT_MENU_COMMAND,
+    }
+)
+"""Types that people and bots write. All others are system messages, which cannot be edited."""
+
+UNDELETABLE_TYPES = frozenset({*range(1, 6), MessageType.THREAD_STARTER_MESSAGE})
+"""System messages that cannot be deleted (reference, "Message types")."""
+
+_BARE_REFERENCE_TYPES = frozenset(
+    {
+        MessageType.CHANNEL_PINNED_MESSAGE,
+        MessageType.CHANNEL_FOLLOW_ADD,
+        MessageType.THREAD_CREATED,
+        MessageType.POLL_RESULT,
+    }
+)
+"""Types whose reference comes without the message that it names."""
+
+FORWARD_REFERENCE = 1
+"""The type of a reference to a forwarded message."""
+
+
+class MessageFlag(IntEnum):
+    """Bits of a message's `flags`."""
+
+    CROSSPOSTED = 1 << 0
+    IS_CROSSPOST = 1 << 1
+    SUPPRESS_EMBEDS = 1 << 2
+    SOURCE_MESSAGE_DELETED = 1 << 3
+    HAS_THREAD = 1 << 5
+    EPHEMERAL = 1 << 6
+    LOADING = 1 << 7
+    SUPPRESS_NOTIFICATIONS = 1 << 12
+    IS_VOICE_MESSAGE = 1 << 13
+    HAS_SNAPSHOT = 1 << 14
+    IS_COMPONENTS_V2 = 1 << 15
+
+
+HAS_THREAD = int(MessageFlag.HAS_THREAD)
+"""The flag as a plain int, for the paths that every message takes."""
+
+CONTENT_FLAGS = (
+    MessageFlag.SUPPRESS_EMBEDS | MessageFlag.IS_VOICE_MESSAGE | MessageFlag.IS_COMPONENTS_V2
+)
+"""The flags that say how the content of a message is shown. Copies of the content have them too."""
+
+_COPY_FLAGS = MessageFlag.IS_CROSSPOST | MessageFlag.HAS_SNAPSHOT
+"""Flags of messages whose reference can lead to another channel."""
+
+
+class MessageReference(Struct, frozen=True, gc=False, array_like=True):
+    """The message that another one refers to. With the `message_id` 0, it is a whole channel."""
+
+    channel_id: int
+    message_id: int
+    guild_id: int | None = None
+    type: int = 0
+
+
+class CallRecord(Struct, frozen=True, gc=False, array_like=True, kw_only=True):
+    """The call that a system message records: who took part, and when it ended."""
+
+    participants: tuple[int, ...] = ()
+    ended_at_ms: int | None = None
+
+
+class WebhookOrigin(Struct, frozen=True, gc=False, array_like=True):
+    """The webhook that a message came through.
+
+    The answer to an interaction has the application's.
+
+    With a `name`, the author is the webhook itself, under this name and with the image `avatar`.
+    """
+
+    webhook_id: int
+    application_id: int | None = None
+    name: str | None = None
+    avatar: str | None = None
+
+
+class Message(Struct, frozen=True, gc=False, cache_hash=True, array_like=True, kw_only=True):
+    """A message as the log stores it: IDs only, nothing that depends on the reader or the time.
+
+    New fields go to the end and have a default, so that all older records stay readable. `embeds`
+    is the JSON that `embeds_json` made, and `components` that of `serialize_components`.
+    """
+
+    id: int
+    channel_id: int
+    author_id: int
+    type: int
+    content: str
+    flags: int = 0
+    edited_at_ms: int | None = None
+    tts: bool = False
+    mention_everyone: bool = False
+    mentions: tuple[int, ...] = ()
+    mention_roles: tuple[int, ...] = ()
+    embeds: bytes | None = None
+    reference: MessageReference | None = None
+    attachments: tuple[Attachment, ...] = ()
+    stickers: tuple[StickerItem, ...] = ()
+    call: CallRecord | None = None
+    components: bytes | None = None
+    via: WebhookOrigin | None = None
+    interaction: InteractionRecord | None = None
+    poll: Poll | None = None
+    forward: Forward | None = None
+    moves: tuple[AuthorReassignment, ...] | None = None
+
+    @property
+    def by_webhook(self) -> bool:
+        """Return whether the author is a webhook. No user has its ID then."""
+        return self.via is not None and self.via.name is not None
+
+    @property
+    def text(self) -> str:
+        """Return the content, or the texts of the components that stand in its place."""
+        return self.content or extract_component_text(self.components)
+
+    @property
+    def shows_referenced(self) -> bool:
+        """Return whether readers also get the message that this one refers to."""
+        return self.reference is not None and not (
+            self.type in _BARE_REFERENCE_TYPES or self.flags & _COPY_FLAGS
+        )
+
+
+# Replies
+
+
+class MessageReferenceObject(Struct, gc=False, kw_only=True):
+    """The message that a reply refers to. `guild_id` is present in guilds."""
+
+    type: int
+    channel_id: str
+    message_id: str | UnsetType
+    guild_id: str | UnsetType = UNSET
+
+
+class CallRecordObject(Struct, gc=False, kw_only=True):
+    """The call that a message records. Without an end, it is still running."""
+
+    participants: list[str]
+    ended_timestamp: str | None
+
+
+class MentionedUserObject(UserObject, gc=False, kw_only=True):
+    """A mentioned user, with their member object in the guild."""
+
+    member: PartialMemberObject | UnsetType = UNSET
+
+
+class MessageObject(Struct, gc=False, kw_only=True):
+    """A message. `guild_id` and `member` are in events only; events of DMs have `channel_type`.
+
+    `nonce` is returned to the author once. `referenced_message` is null if the original was
+    deleted, and absent if the message is no reply.
+    """
+
+    id: str
+    type: int
+    channel_id: str
+    author: UserObject
+    content: str
+    timestamp: str
+    edited_timestamp: str | None
+    tts: bool
+    mention_everyone: bool
+    mentions: list[UserObject]
+    mention_roles: list[str]
+    embeds: Raw
+    flags: int
+    attachments: tuple[AttachmentObject, ...] = ()
+    components: Raw | tuple[()] = ()
+    pinned: bool = False
+    reactions: list[ReactionObject] | UnsetType = UNSET
+    sticker_items: list[StickerItemObject] | UnsetType = UNSET
+    nonce: str | int | UnsetType = UNSET
+    message_reference: MessageReferenceObject | UnsetType = UNSET
+    referenced_message: "MessageObject | UnsetType | None" = UNSET
+    guild_id: str | UnsetType = UNSET
+    member: PartialMemberObject | UnsetType = UNSET
+    channel_type: int | UnsetType = UNSET
+    thread: ThreadObject | UnsetType = UNSET
+    call: CallRecordObject | UnsetType = UNSET
+    webhook_id: str | UnsetType = UNSET
+    application_id: str | UnsetType = UNSET
+    interaction_metadata: MetadataObject | UnsetType = UNSET
+    interaction: MessageInteractionObject | UnsetType = UNSET
+    poll: PollObject | UnsetType = UNSET
+    message_snapshots: list[SnapshotObject] | UnsetType = UNSET
+
+
+NO_EMBEDS = Raw(b"[]")
+
+
+@lru_cache(2048)
+def mention_json(user: User, member: Member | None) -> UserObject:
+    """Return a mentioned user with their member as cached JSON, for events."""
+    rendered = user_object(user)
+    return to_raw_json(
+        MentionedUserObject(
+            id=rendered.id,
+            username=rendered.username,
+            global_name=rendered.global_name,
+            avatar=rendered.avatar,
+            public_flags=rendered.public_flags,
+            flags=rendered.flags,
+            bot=rendered.bot,
+            imported=rendered.imported,
+            member=UNSET if member is None else partial_member_json(member),
+        )
+    )
+
+
+def display_author(message: Message, user: User) -> User:
+    """Return the author as readers see it: `user`, or a webhook with this message's name."""
+    via = message.via
+    if via is None or via.name is None:
+        return user
+    return User(id=via.webhook_id, username=via.name, avatar=via.avatar, bot=True)
+
+
+@lru_cache(2048)
+def _webhook_json(via: WebhookOrigin) -> UserObject:
+    """Return a webhook as the author of a message, as cached JSON."""
+    name, id = via.name or "", str(via.webhook_id)
+    return to_raw_json(
+        UserObject(id=id, username=name, avatar=via.avatar, discriminator="0000", bot=True)
+    )
+
+
+def message_object(
+    message: Message,
+    author: User,
+    mentions: Sequence[UserObject] = (),
+    referenced: MessageObject | UnsetType | None = UNSET,
+    *,
+    nonce: str | int | None = None,
+    with_content: bool = True,
+    files: tuple[AttachmentObject, ...] = (),
+) -> MessageObject:
+    """Return a message as it is shown.
+
+    `mentions` come from `user_json`, in events from `mention_json`. `referenced` is the message
+    that this one replies to, None if it was deleted. `files` are the attachments; those that an
+    embed or a component shows are not listed again. Without `with_content`, the text is blank: bots
+    without the message content intent get it so.
+    """
+    edited, via = message.edited_at_ms, message.via
+    embeds = NO_EMBEDS
+    if message.embeds and with_content and not message.flags & MessageFlag.SUPPRESS_EMBEDS:
+        embeds = Raw(message.embeds)
+        if refers_to_files(message.embeds):
+            embeds = embeds_with_files(message.embeds, files)
+            in_embeds = embedded_files(message.embeds, files)
+            files = tuple(file for file in files if file not in in_embeds)
+    rendered = MessageObject(
+        id=str(message.id),
+        type=message.type,
+        channel_id=str(message.channel_id),
+        author=user_json(author) if via is None or via.name is None else _webhook_json(via),
+        content=message.content if with_content else "",
+        timestamp=timestamp(created_ms(message.id)),
+        edited_timestamp=None if edited is None else timestamp(edited),
+        tts=message.tts,
+        mention_everyone=message.mention_everyone,
+        mentions=list(mentions),
+        mention_roles=[str(role_id) for role_id in message.mention_roles],
+        embeds=embeds,
+        flags=message.flags,
+    )
+    if message.components and with_content:
+        rendered.components = Raw(message.components)
+        if in_components := find_component_files(message.components, files):
+            rendered.components = components_with_files(message.components, files)
+            files = tuple(file for file in files if file not in in_components)
+    if files and with_content:
+        rendered.attachments = files
+    if via is not None:
+        rendered.webhook_id = str(via.webhook_id)
+        if via.application_id is not None:
+            rendered.application_id = str(via.application_id)
+    if message.stickers:
+        rendered.sticker_items = [sticker_item(sticker) for sticker in message.stickers]
+    if message.call is not None:
+        ended = message.call.ended_at_ms
+        rendered.call = CallRecordObject(
+            participants=[str(user_id) for user_id in message.call.participants],
+            ended_timestamp=None if ended is None else timestamp(ended),
+        )
+    if message.poll is not None and with_content:
+        rendered.poll = poll_object(message.poll)
+    if message.forward is not None:
+        _move_to_snapshot(rendered, message.forward)
+    if nonce is not None:
+        rendered.nonce = nonce
+    reference = message.reference
+    if reference is not None:
+        rendered.message_reference = _reference_object(reference)
+        if message.shows_referenced:
+            rendered.referenced_message = referenced
+    return rendered
+
+
+def _move_to_snapshot(rendered: MessageObject, forward: Forward) -> None:
+    """Move the content of a forward into its snapshot. `add_forwarded_mentions` adds the users."""
+    inner = ForwardedObject(
+        type=forward.type,
+        content=rendered.content,
+        timestamp=timestamp(forward.created_at_ms),
+        edited_timestamp=timestamp(forward.edited_at_ms) if forward.edited_at_ms else None,
+        mentions=[],
+        mention_roles=[str(role_id) for role_id in forward.mention_roles],
+        embeds=rendered.embeds,
+        flags=rendered.flags & CONTENT_FLAGS,
+        attachments=rendered.attachments,
+        components=rendered.components,
+        sticker_items=rendered.sticker_items,
+    )
+    rendered.message_snapshots = [SnapshotObject(inner)]
+    rendered.flags &= ~CONTENT_FLAGS
+    rendered.content, rendered.embeds, rendered.sticker_items = "", NO_EMBEDS, UNSET
+    rendered.attachments = rendered.components = ()
+
+
+def add_forwarded_mentions(rendered: MessageObject, users: Iterable[User]) -> None:
+    """Add the users that a forwarded message mentions."""
+    for snapshot in rendered.message_snapshots or ():
+        snapshot.message.mentions = [user_json(user) for user in users]
+
+
+@lru_cache(4096)
+def message_json(message: Message, author: User) -> MessageObject:
+    """Return a message without mentions, reply and files as cached JSON.
+
+    Many readers load the same pages, so each message is rendered once.
+    """
+    return to_raw_json(message_object(message, author))
+
+
+def add_interaction(rendered: MessageObject, message: Message, user: Callable[[int], User]) -> None:
+    """Add the interaction that a message answers, if there is one. `user` returns loaded users."""
+    interaction = message.interaction
+    if interaction is not None:
+        rendered.interaction_metadata = metadata = metadata_object(interaction, user)
+        if interaction.type == InteractionType.COMMAND:
+            rendered.interaction = MessageInteractionObject(
+                id=metadata.id, type=interaction.type, name=interaction.name, user=metadata.user
+            )
+
+
+def _reference_object(reference: MessageReference) -> MessageReferenceObject:
+    return MessageReferenceObject(
+        type=reference.type,
+        channel_id=str(reference.channel_id),
+        message_id=str(reference.message_id) if reference.message_id else UNSET,
+        guild_id=UNSET if reference.guild_id is None else str(reference.guild_id),
+    )
+
+
+def add_event_fields(
+    rendered: MessageObject, guild_id: int, member: Member | None
+) -> MessageObject:
+    """Add the parts that only events have: the guild, and the author's member object."""
+    rendered.guild_id = str(guild_id)
+    if member is not None:
+        rendered.member = partial_member_json(member)
+    return rendered
+
+
+# Requests
+
+Content = Annotated[str, Meta(max_length=2000)]
+Embeds = Annotated[list[Embed], Meta(max_length=MAX_EMBEDS)]
+Ids = Annotated[list[Snowflake], skipping_null(100)]
+AttachmentRequests = Annotated[list[AttachmentRequest], Meta(max_length=MAX_ATTACHMENTS)]
+
+
+class AllowedMentions(Struct, kw_only=True):
+    """The mentions that a message may contain. Everything that is left out is forbidden."""
+
+    parse: Annotated[list[Literal["users", "roles", "everyone"]], skipping_null(1521)] | None = None
+    users: Ids | None = None
+    roles: Ids | None = None
+    replied_user: bool | None = None
+
+
+class ReferenceRequest(Struct, kw_only=True):
+    """The message to reply to (type 0) or to forward (type 1)."""
+
+    message_id: Snowflake
+    channel_id: Snowflake | None = None
+    guild_id: Snowflake | None = None
+    type: Literal[0, 1] | None = None
+    fail_if_not_exists: bool | None = None
+
+
+StickerIds = Annotated[list[Snowflake], Meta(max_length=3)]
+
+
+class MessageFields(Form, kw_only=True):
+    """Fields that the bodies of create_message and update_message share."""
+
+    content: Content | UnsetType | None = UNSET
+    embeds: Embeds | UnsetType | None = UNSET
+    allowed_mentions: AllowedMentions | UnsetType | None = UNSET
+    flags: Bits | UnsetType | None = UNSET
+    attachments: AttachmentRequests | UnsetType | None = UNSET
+    components: Components | UnsetType | None = UNSET
+    sticker_ids: StickerIds | UnsetType | None = UNSET
+
+    def problems(self) -> Iterable[FormProblem]:
+        """Yield what is wrong in embeds, components and allowed mentions."""
+        if isinstance(self.embeds, list):
+            yield from embed_problems(self.embeds)
+        if self.components:
+            yield from component_problems(self.components)
+        if isinstance(self.allowed_mentions, AllowedMentions):
+            yield from _mention_problems(self.allowed_mentions)
+
+
+class FieldsWithPoll(MessageFields, kw_only=True):
+    """Fields of requests that can give a message its poll."""
+
+    poll: PollCreate | None = None
+
+    def problems(self) -> Iterable[FormProblem]:
+        """Yield what is wrong in the other fields and in the poll."""
+        yield from super().problems()
+        if self.poll is not None:
+            yield from self.poll.problems()
+
+
+@wire_name("MessageCreate")
+class MessageCreateForm(FieldsWithPoll, kw_only=True):
+    """Body of create_message."""
+
+    nonce: Nonce | UnsetType | None = UNSET
+    enforce_nonce: bool | None = None
+    tts: bool | None = None
+    message_reference: ReferenceRequest | None = None
+    shared_client_theme: Any = UNSET
+
+
+class MessageEdit(MessageFields, kw_only=True):
+    """Body of update_message. Fields that are left out do not change."""
+
+
+class BulkDelete(Form, kw_only=True):
+    """Body of bulk_delete_messages."""
+
+    messages: Annotated[list[Snowflake], Meta(min_length=2, max_length=100)]
+
+    def problems(self) -> Iterable[FormProblem]:
+        """Check that no message is named twice."""
+        return _duplicate_problems(self.messages, ("messages",))
+
+
+class MessagesQuery(Struct, kw_only=True):
+    """Query of list_messages."""
+
+    around: Snowflake | None = None
+    before: Snowflake | None = None
+    after: Snowflake | None = None
+    limit: Annotated[int, Meta(ge=1, le=100)] = 50
+
+
+class MessageCountQuery(Struct, kw_only=True):
+    """Query of count_messages."""
+
+    after: Snowflake = 0
+
+
+class MessageCount(Struct, gc=False, kw_only=True):
+    """The number of messages after another one. If `capped`, there are more than `count`."""
+
+    count: int
+    capped: bool
+
+
+def _mention_problems(allowed: AllowedMentions) -> Iterator[FormProblem]:
+    path = ("allowed_mentions",)
+    for name, ids in (("users", allowed.users), ("roles", allowed.roles)):
+        if ids and name in (allowed.parse or ()):
+            text = f'parse:["{name}"] and {name}: [ids...] are mutually exclusive.'
+            yield path, "MESSAGE_ALLOWED_MENTIONS_PARSE_EXCLUSIVE", text
+        yield from _duplicate_problems(ids or (), (*path, name))
+    yield from _duplicate_problems(allowed.parse or (), (*path, "parse"))
+
+
+def _duplicate_problems(values: Sequence[Hashable], path: tuple[str, ...]) -> Iterator[FormProblem]:
+    seen: set[Hashable] = set()
+    for index, value in enumerate(values):
+        if value in seen:
+            text = "The set already contains this value"
+            yield (*path, index), "SET_TYPE_ALREADY_CONTAINS_VALUE", text
+        seen.add(value)
+
+
+UNKNOWN_REFERENCE: FormProblem = (
+    ("message_reference",),
+    "MESSAGE_REFERENCE_UNKNOWN_MESSAGE",
+    "Unknown message",
+)
+"""Error for a reply to a deleted message, unless `fail_if_not_exists` is false."""
+
+CROSS_CHANNEL_REFERENCE: FormProblem = (
+    ("message_reference",),
+    "REPLIES_CANNOT_REFERENCE_OTHER_CHANNEL",
+    "Cannot reply to a message in a different channel",
+)
+
+SYSTEM_REFERENCE: FormProblem = (
+    ("message_reference",),
+    "REPLIES_CANNOT_REFERENCE_SYSTEM_MESSAGE",
+    "Cannot reply to a system message",
+)

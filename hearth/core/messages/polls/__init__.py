@@ -1,0 +1,1 @@
+"""Poll models and vote events."""

@@ -1,0 +1,36 @@
+"""Events of votes in polls (Discord topic, "Gateway events")."""
+
+from typing import Any
+
+from hearth.core.events.base import Event, EventContext, Intent, event, guild_id_field
+from hearth.core.wire_names import wire_name
+
+
+@event("MESSAGE_POLL_VOTE_ADD", intent=Intent.GUILD_MESSAGE_POLLS, to="messages")
+@wire_name("PollVoteAdd")
+class PollVoteAdd(Event):
+    """A user voted for an answer. Each answer has an event of its own."""
+
+    channel: int
+    message_id: int
+    user: int
+    answer_id: int
+
+    @property
+    def channel_id(self) -> int:
+        return self.channel
+
+    def data(self, context: EventContext) -> Any:
+        return {
+            "user_id": str(self.user),
+            "channel_id": str(self.channel),
+            "message_id": str(self.message_id),
+            "answer_id": self.answer_id,
+            **guild_id_field(context),
+        }
+
+
+@event("MESSAGE_POLL_VOTE_REMOVE", intent=Intent.GUILD_MESSAGE_POLLS, to="messages")
+@wire_name("PollVoteRemove")
+class PollVoteRemove(PollVoteAdd):
+    """A user took back the vote for an answer."""

@@ -1,0 +1,17 @@
+"""Reads of open polls: a part of the `MetadataStore` port."""
+
+from typing import Protocol
+
+from hearth.core.messages.polls.models import OpenPoll
+
+
+class PollStore(Protocol):
+    """Polls that wait for their end."""
+
+    async def open_polls(self, limit: int) -> list[OpenPoll]:
+        """Return up to `limit` polls without a result message, the one that ends first at first."""
+        ...
+
+    async def channels_with_open_polls(self, guild_id: int) -> list[int]:
+        """Return the IDs of a guild's channels and threads that have an open poll."""
+        ...

@@ -1,0 +1,1 @@
+"""Link previews: finding links, parsing pages and building embeds."""

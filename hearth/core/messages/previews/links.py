@@ -1,0 +1,71 @@
+"""Finds the links in a message that get a preview.
+
+Links in code and in <angle brackets> get none. The web client finds links by the same rules
+(`web/src/core/markdown.ts`).
+"""
+
+import re
+from collections.abc import Iterator
+from unicodedata import category
+
+from hearth.core.text.markdown import URL_ENDS
+
+MAX_PREVIEW_LINKS = 5
+"""Maximum links of one message that get a preview."""
+
+_TOKEN = re.compile(
+    rf"""
+    ```(?=\s*[^\s`]).*?```                               # a block of code
+    | (?P<ticks>`++).*?(?<!`)(?P=ticks)(?!`)             # code within a line
+    | \\.                                                # an escaped character
+    | <https?://[^\s<>]+>                                # a link without a preview
+    | \[(?:\\.|[^\[\]\\\n]){{1,500}}\]\(                 # [text](link)
+        (?P<angled><?)
+        (?P<masked>https?://[^\s()<>]*(?:\([^\s()<>]*\)[^\s()<>]*)*)>?\)
+    | (?<![A-Za-z0-9])(?P<bare>https?://[^{URL_ENDS}]+)
+    """,
+    re.VERBOSE | re.DOTALL | re.IGNORECASE,
+)
+
+_BARE = re.compile(rf"https?://[^{URL_ENDS}>]+")
+
+_TRAILING_PUNCTUATION = ".,:;!?\"'"
+"""Punctuation that ends the sentence around a link, like all punctuation of other scripts."""
+
+_MARKDOWN_DELIMITERS = "|*_~"
+"""Marks of Markdown, which can stand right behind a link."""
+
+
+def find_preview_links(content: str) -> list[str]:
+    """Return the different links in a message that get a preview, in order."""
+    found: dict[str, None] = {}
+    for token in _TOKEN.finditer(content):
+        if token["masked"] and not token["angled"]:
+            found[token["masked"]] = None
+        elif token["bare"]:
+            found[_trim_url(token["bare"], content[: token.start()])] = None
+    return [url for url in found if url.partition("://")[2]][:MAX_PREVIEW_LINKS]
+
+
+def bare_links(text: str) -> Iterator[tuple[int, int]]:
+    """Yield the start and the end of each URL in a text without markup."""
+    for found in _BARE.finditer(text):
+        url = _trim_url(found[0][:2000], "")
+        if url.partition("://")[2]:
+            yield found.start(), found.start() + len(url)
+
+
+def _trim_url(url: str, before: str) -> str:
+    """Return a link without the punctuation and the closing marks behind it."""
+    if "||" in before:
+        url = url.partition("||")[0]
+    while url:
+        last = url[-1]
+        ends = last in _TRAILING_PUNCTUATION or (
+            not last.isascii() and category(last).startswith("P")
+        )
+        closes = last == ")" and url.count(")") > url.count("(")
+        if not (ends or closes or (last in _MARKDOWN_DELIMITERS and last in before)):
+            break
+        url = url[:-1]
+    return url

@@ -1,0 +1,87 @@
+"""The stored form of a message, and the checksum that proves it undamaged.
+
+A record is one version byte (1), then a msgpack array of the message's fields. The message log
+keeps it behind a checksum:
+
+    1 byte    2, the mark of a record with a checksum
+    4 bytes   CRC-32 of the key and the record, the highest byte first
+    …         the record
+
+Logs written before checksums existed hold bare records. Both forms are readable for ever: golden
+files under tests/unit/golden keep one of every form ever written.
+"""
+
+import struct
+from functools import lru_cache
+from zlib import crc32
+
+import msgspec
+
+from hearth.core.messages.models import Message
+
+RECORD_VERSION = 1
+"""First byte of every record. A new number is needed only if fields cease to be appended."""
+
+_VERSION_PREFIX = bytes([RECORD_VERSION])
+_CHECKSUM_TAG = 2
+_CHECKSUM_PREFIX = bytes([_CHECKSUM_TAG])
+_checksum = struct.Struct(">BI")
+_key = struct.Struct(">QQ")
+
+_encode = msgspec.msgpack.Encoder().encode
+_decode = msgspec.msgpack.Decoder(Message).decode
+
+
+class CorruptRecordError(ValueError):
+    """Stored bytes are no message: they are damaged, or written by a later version of Hearth."""
+
+
+def encode_record(message: Message) -> bytes:
+    """Return the record of `message`."""
+    return _VERSION_PREFIX + _encode(message)
+
+
+@lru_cache(2048)
+def decode_record(record: bytes) -> Message:
+    """Return the message of a record. Raises `CorruptRecordError`.
+
+    A message is read soon after it was written: by the journal's consumers, and by many readers of
+    the newest page. The newest results are therefore remembered.
+    Fields that an older record lacks get their defaults. Fields that a later version added are
+    ignored.
+    """
+    if record[:1] != _VERSION_PREFIX:
+        if not record:
+            raise CorruptRecordError("the message record is empty")
+        raise CorruptRecordError(
+            f"message record version {record[0]} is unknown; this Hearth reads 1"
+        )
+    try:
+        return _decode(record[1:])
+    except (msgspec.DecodeError, UnicodeDecodeError) as error:
+        raise CorruptRecordError(f"the message record is damaged: {error}") from error
+
+
+def add_checksum(key: bytes, record: bytes) -> bytes:
+    """Return `record` behind the checksum that binds it to its key in the log."""
+    return _checksum.pack(_CHECKSUM_TAG, crc32(key + record)) + record
+
+
+@lru_cache(2048)
+def verify_checksum(key: bytes, stored: bytes) -> bytes:
+    """Return the record that the log keeps under `key`.
+
+    Raises `CorruptRecordError` if it is damaged.
+
+    A record without a checksum must at least be the message that its key names. The newest results
+    are remembered, as those of `decode_record` are: the same bytes need no second checksum.
+    """
+    if stored[:1] == _CHECKSUM_PREFIX and len(stored) >= _checksum.size:
+        record = stored[_checksum.size :]
+        if _checksum.unpack_from(stored)[1] != crc32(key + record):
+            raise CorruptRecordError("its checksum does not match")
+        return record
+    message = decode_record(stored)
+    if _key.pack(message.channel_id, message.id) != key:
+        raise CorruptRecordError(f"it says it is {message.id} of channel {message.channel_id}")
+    return stored

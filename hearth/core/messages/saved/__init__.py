@@ -1,0 +1,1 @@
+"""Models and events for saved messages and reminders."""

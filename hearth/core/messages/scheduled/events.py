@@ -1,0 +1,41 @@
+"""Events of messages that are sent later."""
+
+from typing import Any
+
+from hearth.core.events.base import USERS_ONLY_INTENT, EventContext, event
+from hearth.core.messages.scheduled.models import ScheduledMessageObject
+from hearth.core.notifications.push.ports import Notification
+from hearth.core.users.events import UserEvent
+from hearth.core.wire_names import wire_name
+
+
+@event("SCHEDULED_MESSAGE_UPDATE", intent=USERS_ONLY_INTENT, to="user")
+@wire_name("ScheduledMessageUpdate")
+class ScheduledMessageUpdate(UserEvent):
+    """The user scheduled or changed a message, or the server sends it a little later."""
+
+    message: ScheduledMessageObject
+
+    def data(self, context: EventContext) -> Any:
+        return self.message
+
+
+@event("SCHEDULED_MESSAGE_REFUSED", intent=USERS_ONLY_INTENT, to="user")
+@wire_name("ScheduledMessageRefused")
+class ScheduledMessageRefused(ScheduledMessageUpdate):
+    """The server could not send a message. It waits until its author changes it."""
+
+    notice: Notification
+    """The notification for the person's devices."""
+
+
+@event("SCHEDULED_MESSAGE_DELETE", intent=USERS_ONLY_INTENT, to="user")
+@wire_name("ScheduledMessageDelete")
+class ScheduledMessageDelete(UserEvent):
+    """A scheduled message was sent or deleted."""
+
+    scheduled_id: int
+    sent: bool
+
+    def data(self, context: EventContext) -> Any:
+        return {"id": str(self.scheduled_id), "sent": self.sent}

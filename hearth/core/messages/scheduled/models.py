@@ -1,0 +1,136 @@
+"""Messages that the server sends at a later time."""
+
+from collections.abc import Iterable
+from typing import Annotated
+
+from msgspec import UNSET, Meta, Struct, UnsetType
+
+from hearth.core.messages.expressions.stickers import StickerItem, StickerItemObject, sticker_item
+from hearth.core.messages.files.attachments import Attachment, AttachmentObject
+from hearth.core.messages.models import AttachmentRequests, StickerIds
+from hearth.core.serialization import Form, Nonce, Snowflake, parse_timestamp, timestamp
+from hearth.core.validation import FormProblem
+from hearth.core.wire_names import wire_name
+
+MAX_SCHEDULED_MESSAGES = 100
+"""Maximum waiting messages per person."""
+
+NONCES_SETTING = 17
+"""The kind of `UserSetting` with a person's recent nonces of scheduled messages."""
+
+Text = Annotated[str, Meta(max_length=2000)]
+
+
+@wire_name("ScheduledMessage")
+class ScheduledMessage(Struct, frozen=True, gc=False, kw_only=True):
+    """A message that waits for its time. With an error, it waits for its author instead.
+
+    `reply_to` is the message that it answers, and `ping` mentions the author of that message.
+    `tried_at_ms` is the time at which sending began. `files` are stored already. `pushed` tells
+    whether the author's devices know of the error, or need not.
+    """
+
+    id: int
+    user_id: int
+    channel_id: int
+    due_at_ms: int
+    content: str
+    reply_to: int | None = None
+    ping: bool = True
+    tried_at_ms: int | None = None
+    error_code: int | None = None
+    error: str | None = None
+    files: tuple[Attachment, ...] = ()
+    stickers: tuple[StickerItem, ...] = ()
+    pushed: bool = True
+
+
+@wire_name("ScheduledLogin")
+class ScheduledLogin(Struct, frozen=True, gc=False, kw_only=True):
+    """The login session that last wrote a scheduled message. `login` is the hash of its token."""
+
+    scheduled_id: int
+    login: bytes
+
+
+class SendError(Struct, gc=False):
+    """The reason why a message could not be sent."""
+
+    code: int
+    message: str
+
+
+class ScheduledMessageObject(Struct, gc=False, kw_only=True):
+    """A scheduled message. `error` is null unless its author must act."""
+
+    id: str
+    channel_id: str
+    scheduled_at: str
+    content: str
+    reply_to: str | None
+    ping: bool
+    error: SendError | None
+    attachments: tuple[AttachmentObject, ...]
+    sticker_items: list[StickerItemObject]
+
+
+class ScheduleCreate(Form, kw_only=True):
+    """Body of schedule_message. A time in the past sends the message at once.
+
+    `attachments` name files that were uploaded before, with `uploaded_filename`. With
+    `enforce_nonce`, a repeated request within ten minutes schedules nothing more.
+    """
+
+    channel_id: Snowflake
+    scheduled_at: str
+    content: Text = ""
+    reply_to: Snowflake | None = None
+    ping: bool = True
+    attachments: AttachmentRequests | None = None
+    sticker_ids: StickerIds | None = None
+    nonce: Nonce | None = None
+    enforce_nonce: bool | None = None
+
+    def problems(self) -> Iterable[FormProblem]:
+        """Check the time, and that the message is not empty."""
+        yield from _time_problems(self.scheduled_at)
+        if not (self.content.strip() or self.attachments or self.sticker_ids):
+            yield EMPTY_CONTENT_PROBLEM
+
+
+class ScheduleEdit(Form, kw_only=True):
+    """Body of update_scheduled_message. Fields that are left out do not change."""
+
+    scheduled_at: str | UnsetType = UNSET
+    content: Text | UnsetType = UNSET
+
+    def problems(self) -> Iterable[FormProblem]:
+        """Check the time."""
+        return _time_problems(self.scheduled_at)
+
+
+EMPTY_CONTENT_PROBLEM: FormProblem = (("content",), "BASE_TYPE_REQUIRED", "This field is required")
+"""The error for a message without text, files and stickers."""
+
+
+def _time_problems(time: str | UnsetType) -> Iterable[FormProblem]:
+    if isinstance(time, str) and parse_timestamp(time) is None:
+        yield ("scheduled_at",), "DATE_TIME_TYPE_PARSE", "Could not parse as a timestamp"
+
+
+def scheduled_message_object(
+    message: ScheduledMessage, files: tuple[AttachmentObject, ...]
+) -> ScheduledMessageObject:
+    """Return a scheduled message in JSON, with its files as `World.files` shows them."""
+    code = message.error_code
+    return ScheduledMessageObject(
+        id=str(message.id),
+        channel_id=str(message.channel_id),
+        scheduled_at=timestamp(message.due_at_ms),
+        content=message.content,
+        reply_to=None if message.reply_to is None else str(message.reply_to),
+        ping=message.ping,
+        error=None if code is None else SendError(code, message.error or ""),
+        attachments=files,
+        sticker_items=[sticker_item(sticker) for sticker in message.stickers],
+    )

@@ -1,0 +1,25 @@
+"""Reads of scheduled messages: a part of the `MetadataStore` port."""
+
+from typing import Protocol
+
+from hearth.core.messages.scheduled.models import ScheduledLogin, ScheduledMessage
+
+
+class ScheduledMessageStore(Protocol):
+    """Messages that the server sends later."""
+
+    async def scheduled_messages(self, user_id: int) -> list[ScheduledMessage]:
+        """Return a person's scheduled messages by time."""
+        ...
+
+    async def due_messages(self, wall_ms: int, limit: int) -> list[ScheduledMessage]:
+        """Return up to `limit` messages to send at this time, by time; none with an error."""
+        ...
+
+    async def unpushed_send_failures(self) -> set[int]:
+        """Return the people whose devices do not know yet that a message was refused."""
+        ...
+
+    async def scheduled_logins(self, user_id: int) -> list[ScheduledLogin]:
+        """Return the sessions that wrote a person's scheduled messages, where they are known."""
+        ...

@@ -1,0 +1,1 @@
+"""Message search: queries, documents and the index interface."""

@@ -1,0 +1,369 @@
+"""Search of messages: what the index keeps of a message, what a query looks for, and the port.
+
+The index keeps a message as words and tags. A tag is a letter for its kind with an ID or a hash,
+such as `a100` for the author 100. A query becomes phrases that must occur, groups of tags of which
+one must be there, and tags that must be absent.
+"""
+
+import hashlib
+import re
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Protocol
+
+import msgspec
+from msgspec import Struct
+
+from hearth.core.ids import MAX_ID
+from hearth.core.messages.files.attachments import Attachment
+from hearth.core.messages.models import Message
+from hearth.core.messages.search.models import ChannelSearchQuery, SearchHits
+from hearth.core.text.addresses import readable_url
+from hearth.core.text.markdown import URL_ENDS, parse, visible_text
+from hearth.core.text.message_parts import message_parts, visible_files
+from hearth.core.text.shortcodes import replace_shortcodes
+from hearth.core.text.unicode import normalize
+from hearth.core.text.words import (
+    PHRASE_BREAK,
+    index_terms,
+    is_unspaced_script,
+    tokenize,
+    with_extras,
+)
+
+MAX_RESULTS = 10_000
+"""Maximum results that are counted, as `offset` and `limit` reach no further."""
+
+MAX_PHRASES = 32
+"""Maximum phrases of a query; more are ignored."""
+
+MIN_PREFIX_LENGTH = 3
+"""Minimum letters for the last word of a query to match the beginning of longer words."""
+
+_LINK = re.compile(rf"https?://([^{URL_ENDS}/?#>\"')\]]+)", re.IGNORECASE)
+_HIDDEN_ID = re.compile(r"[@!&#:]([0-9]{1,20})>")
+_QUERY = re.compile(r'"([^"]*)"|([^\s"]+)')
+_QUOTES = re.compile("[“”„«»]")
+"""Phone keyboards type these in place of straight quotes."""
+_TAG = re.compile(r"<(?:[@#][!&]?|a?:\w{1,32}:)([0-9]{1,20})>")
+_EMBED_TYPES = {"gifv": "gif"}
+_FILE_KINDS = {"image": "image", "video": "video", "audio": "sound"}
+
+
+class Phrase(Struct, frozen=True, forbid_unknown_fields=True):
+    """Words that stand side by side. With `prefix`, the last one may be longer."""
+
+    words: tuple[str, ...]
+    prefix: bool = False
+
+
+class SearchDocument(Struct, frozen=True, gc=False, array_like=True):
+    """A message as the index keeps it. Tags and words are separated by spaces."""
+
+    id: int
+    channel_id: int
+    tags: str
+    words: str
+
+
+class SearchCriteria(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+    """A search in these channels of one aggregate, between the IDs `above` and `below`.
+
+    A result has all `phrases`, one tag of each group in `any_of`, and none of `none_of`.
+    """
+
+    home: int
+    channels: Sequence[int]
+    any_of: Sequence[Sequence[str]] = ()
+    none_of: Sequence[str] = ()
+    phrases: Sequence[Phrase] = ()
+    above: int = -1
+    below: int = MAX_ID
+    ascending: bool = False
+    by_relevance: bool = False
+    limit: int = 25
+    offset: int = 0
+
+
+class IndexProgress(Struct, frozen=True):
+    """The state of the index: the last journal row that it has, and how far it was built.
+
+    Until it is `built`, it has the messages of the channels before `channel_id`, and those of this
+    channel up to `message_id`. While `renewing`, it has the other messages too, but with the words
+    of an earlier version.
+    """
+
+    cursor: int = 0
+    built: bool = False
+    channel_id: int = 0
+    message_id: int = 0
+    renewing: bool = False
+
+
+class SearchIndex(Protocol):
+    """An index of messages. It can be rebuilt from the message log at any time."""
+
+    async def progress(self) -> IndexProgress:
+        """Return the state of the index."""
+        ...
+
+    async def put(
+        self,
+        documents: Sequence[SearchDocument],
+        deleted_ids: Iterable[int],
+        progress: IndexProgress,
+        *,
+        bulk: bool = False,
+    ) -> None:
+        """Remove the messages `deleted_ids`, add or replace documents, and store the progress.
+
+        All of it is one transaction. With `bulk`, it takes longer, but hardly delays posts. Raises
+        `StorageFullError`.
+        """
+        ...
+
+    async def find(self, query: SearchCriteria) -> SearchHits:
+        """Return a page of results and their number, up to `MAX_RESULTS`.
+
+        By relevance, the shortest of the `MAX_RESULTS` newest results come first.
+        """
+        ...
+
+    async def count(self) -> int:
+        """Return the number of documents."""
+        ...
+
+    async def channels(self) -> list[int]:
+        """Return the channels that have, or had, documents."""
+        ...
+
+    async def channel_message_ids(self, channel_id: int, limit: int) -> list[int]:
+        """Return up to `limit` message IDs of a channel. A channel without any is forgotten."""
+        ...
+
+    async def ids_in_other_channels(self, ids: Sequence[int], channel_id: int) -> set[int]:
+        """Return those of these message IDs whose documents belong to other channels."""
+        ...
+
+    async def clear(self) -> None:
+        """Remove everything."""
+        ...
+
+    async def check(self) -> list[str]:
+        """Return a sentence for each fault in the stored data."""
+        ...
+
+    async def close(self) -> None:
+        """Finish all writes, then close."""
+        ...
+
+
+# Documents
+
+
+def build_document(
+    message: Message, aggregate_id: int, author_type: str, *, pinned: bool, replied_to: int | None
+) -> SearchDocument:
+    """Return what the index keeps of a message. `replied_to` is the author of the original."""
+    embeds = [] if message.embeds is None else _decode(message.embeds)
+    found = dict.fromkeys(_message_tags(message, aggregate_id, author_type, embeds))
+    if pinned:
+        found["p"] = None
+    if replied_to is not None:
+        found[f"r{replied_to}"] = None
+    text = f" {PHRASE_BREAK} ".join(
+        [" ".join(_index_words(part.text)) for part in message_parts(message)]
+    )
+    return SearchDocument(message.id, message.channel_id, " ".join(found), text)
+
+
+def _index_words(source: str) -> list[str]:
+    """Return the words that readers see, then those behind links and mentions."""
+    tokens = parse(source)
+    visible = visible_text(tokens)
+    found = index_terms(visible)
+    if visible == source and ":" not in source:
+        return found
+    extras = tokenize(replace_shortcodes(visible))
+    for kind, text in tokens:
+        if kind in ("text", "code"):  # Markup sets "pizza" apart in "**pizza**s".
+            extras += tokenize(text)
+        elif kind == "target" or (kind == "url" and readable_url(text) != text):
+            found += [PHRASE_BREAK, *tokenize(readable_url(text))]
+    return with_extras(found, [*extras, *map(id_word, _HIDDEN_ID.findall(source))])
+
+
+def id_word(id: str) -> str:
+    """Return the word for an ID inside markup. Only the whole ID finds it, not its first digits."""
+    return PHRASE_BREAK + id
+
+
+class _Named(Struct):
+    name: str = ""
+
+
+class _Embed(Struct):
+    """The parts of an embed that search uses."""
+
+    type: str = "rich"
+    url: str = ""
+    image: _Named | None = None
+    provider: _Named | None = None
+
+
+_decode = msgspec.json.Decoder(list[_Embed]).decode
+
+
+def _message_tags(
+    message: Message, aggregate_id: int, author_type: str, embeds: list[_Embed]
+) -> Iterator[str]:
+    yield f"g{aggregate_id}"
+    yield f"c{message.channel_id}"
+    yield f"a{message.author_id}"
+    yield f"t{author_type}"
+    for user_id in message.mentions:
+        yield f"m{user_id}"
+    for role_id in message.mention_roles:
+        yield f"o{role_id}"
+    if message.mention_everyone:
+        yield "e"
+    if message.reference is not None and message.shows_referenced:
+        yield f"q{message.reference.message_id}"
+    yield from _link_tags(message.text)
+    for embed in embeds:
+        yield from _embed_tags(embed)
+    for file in visible_files(message) if message.attachments else ():
+        yield from _file_tags(file)
+    if message.stickers:
+        yield "hsticker"
+    if message.poll is not None:
+        yield "hpoll"
+    if message.forward is not None:
+        yield "hsnapshot"
+
+
+def _link_tags(text: str) -> Iterator[str]:
+    # Most texts have no link, and the expression is slow.
+    for name in _LINK.findall(text) if "://" in text else ():
+        yield "hlink"
+        host = _normalize_host(name.rpartition("@")[2].partition(":")[0])
+        if host:
+            yield _hashed_tag("l", host)
+
+
+def _normalize_host(name: str) -> str:
+    return readable_url(name).lower().removeprefix("www.").rstrip(".,;!*_~|")
+
+
+def _embed_tags(embed: _Embed) -> Iterator[str]:
+    yield "hembed"
+    kind = _EMBED_TYPES.get(embed.type, embed.type)
+    if kind.isascii() and kind.isalnum():
+        yield f"k{kind}"
+    if kind == "image" or embed.image is not None:
+        yield "himage"
+    if kind in ("video", "gif"):
+        yield "hvideo"
+    if kind == "sound":
+        yield "hsound"
+    if embed.provider is not None and embed.provider.name:
+        yield _hashed_tag("v", embed.provider.name)
+    yield from _link_tags(embed.url)
+
+
+def _file_tags(file: Attachment) -> Iterator[str]:
+    yield "hfile"
+    for name in {file.filename, file.title or file.filename}:
+        yield _hashed_tag("f", name)
+        if "." in name:
+            yield _hashed_tag("x", name.rpartition(".")[2])
+    kind = (file.content_type or "").partition("/")[0]
+    if kind in _FILE_KINDS:
+        yield f"h{_FILE_KINDS[kind]}"
+
+
+def _hashed_tag(kind: str, text: str) -> str:
+    """Return a tag for any text."""
+    return (
+        kind
+        + hashlib.blake2b(normalize("NFC", text).casefold().encode(), digest_size=8).hexdigest()
+    )
+
+
+# Queries
+
+
+def build_criteria(
+    query: ChannelSearchQuery, aggregate_id: int, channels: Sequence[int]
+) -> SearchCriteria | None:
+    """Return the search for a query in these channels, or None if nothing can match."""
+    any_of: list[list[str]] = []
+    none_of: list[str] = []
+    for kind, ids in (
+        ("a", query.author_id),
+        ("m", query.mentions),
+        ("o", query.mentions_role_id),
+        ("r", query.replied_to_user_id),
+        ("q", query.replied_to_message_id),
+    ):
+        if ids:
+            any_of.append([f"{kind}{value}" for value in ids])
+    for kind, names in (("t", query.author_type), ("h", query.has), ("k", query.embed_type)):
+        none_of += [f"{kind}{name[1:]}" for name in names or () if name.startswith("-")]
+        if included := [f"{kind}{name}" for name in names or () if not name.startswith("-")]:
+            any_of.append(included)
+    hosts = [_normalize_host(host) for host in query.link_hostname or ()]
+    extensions = [value.removeprefix(".") for value in query.attachment_extension or ()]
+    for kind, texts in (
+        ("l", hosts),
+        ("v", query.embed_provider),
+        ("x", extensions),
+        ("f", query.attachment_filename),
+    ):
+        if texts:
+            any_of.append([_hashed_tag(kind, text) for text in texts])
+    for tag, flag in (("e", query.mention_everyone), ("p", query.pinned)):
+        if flag is not None:
+            any_of += [[tag]] if flag else []
+            none_of += [] if flag else [tag]
+    content = query.content or ""
+    found = parse_phrases(content)
+    if not channels or (content.strip() and not found):
+        return None
+    return SearchCriteria(
+        home=aggregate_id,
+        channels=channels,
+        any_of=any_of,
+        none_of=none_of,
+        phrases=found,
+        above=-1 if query.min_id is None else query.min_id,
+        below=MAX_ID if query.max_id is None else query.max_id,
+        ascending=query.sort_order == "asc",
+        by_relevance=query.sort_by == "relevance",
+        limit=query.limit,
+        offset=query.offset,
+    )
+
+
+def parse_phrases(content: str) -> list[Phrase]:
+    """Return the phrases of a query, all of which a message must have, anywhere.
+
+    Words in quotes are one phrase. So is a part without spaces, such as `don't` or Chinese text.
+    The last word also matches longer words, unless it is in quotes.
+    """
+    found: dict[Phrase, None] = {}
+    last: Phrase | None = None
+    for quoted, bare in _QUERY.findall(_QUOTES.sub('"', _TAG.sub(r" \1 ", content))):
+        text = quoted or bare
+        parts = tuple(tokenize(readable_url(text) if "://" in text else text))
+        if not parts or len(found) == MAX_PHRASES:
+            continue
+        last = Phrase(parts) if bare else None
+        found[Phrase(parts)] = None
+    if (
+        last is not None
+        and len(last.words[-1]) >= MIN_PREFIX_LENGTH
+        and not is_unspaced_script(last.words[-1][-1])
+    ):
+        del found[last]
+        found[Phrase(last.words, prefix=True)] = None
+    return list(found)

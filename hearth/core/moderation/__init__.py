@@ -1,0 +1,1 @@
+"""Models, events and rules for moderation."""

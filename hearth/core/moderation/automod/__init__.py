@@ -1,0 +1,1 @@
+"""Automod matching: keywords, patterns, homoglyphs, spam and mentions."""

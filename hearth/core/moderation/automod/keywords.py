@@ -1,0 +1,200 @@
+"""Finds the keywords and patterns of one rule in a text.
+
+RE2 tells in one pass which entries occur at all. Only for those, the places are looked at: whether
+the word stands alone, and whether an allowed word covers it.
+"""
+
+import re
+from bisect import bisect_left
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import accumulate, islice
+from typing import Any
+
+from msgspec import Struct
+
+from hearth.core.moderation.automod.models import AutomodRule
+from hearth.core.moderation.automod.normalization import (
+    fold_case,
+    normalize_text,
+    uppercase_variants,
+)
+from hearth.core.moderation.automod.patterns import (
+    MAX_PATTERN_MEMORY_BYTES,
+    compile_pattern,
+    load_re2,
+    re2_options,
+)
+from hearth.core.moderation.automod.presets import PRESETS
+from hearth.core.moderation.automod.submission import Submission, TextVariant
+from hearth.core.moderation.automod.word_boundaries import is_word_boundary, is_word_character
+
+MAX_ALLOWED_MATCHES = 50
+"""Maximum matches of a pattern in one text that allowed words can excuse. Each costs a search."""
+
+_MARKUP = re.compile(r"[*_~|`<>\[\]\\#@]")
+_ID = re.compile(r"[0-9]{15,}")
+
+Span = tuple[int, int]
+
+
+class AutomodMatch(Struct, frozen=True, gc=False, kw_only=True):
+    """The reason why a rule caught a text."""
+
+    keyword: str | None = None
+    """The keyword or pattern, as the rule has it."""
+    content: str | None = None
+    folded: bool = False
+    """Whether the text matches only after look-alike letters were replaced."""
+    signs: tuple[str, ...] = ()
+    """The signs of spam, or of too many mentions."""
+
+
+class _Keyword(Struct, frozen=True, gc=False):
+    """A keyword in one form, without its wildcards."""
+
+    written: str
+    letters: str
+    starts_word: bool
+    ends_word: bool
+    capitals: str = ""
+    """The exact spelling, if these letters count only in capitals, as "SS" for "ß" does."""
+
+    def spans(self, text: str, key: str) -> Iterator[Span]:
+        """Yield the places of the keyword in a text, whose lowercase form is `key`."""
+        letters = self.letters
+        start = key.find(letters)
+        while start >= 0:
+            end = start + len(letters)
+            if (
+                (not self.starts_word or is_word_boundary(key, start, letters, end=False))
+                and (not self.ends_word or is_word_boundary(key, end, letters, end=True))
+                and (not self.capitals or text[start:end] == self.capitals)
+            ):
+                yield start, end
+            start = key.find(letters, start + 1)
+
+
+def _parse_keywords(entries: Iterable[str]) -> list[_Keyword]:
+    """Return each entry, and its spelling in capitals if that has other letters."""
+    found: list[_Keyword] = []
+    for entry in entries:
+        bare = entry.strip().strip("*")
+        edges = not entry.lstrip().startswith("*"), not entry.rstrip().endswith("*")
+        # A space beside a wildcard stands for the edge of a word.
+        edges = edges[0] or bare.startswith(" "), edges[1] or bare.endswith(" ")
+        if letters := fold_case(normalize_text(bare)):
+            found.append(_Keyword(entry, letters, *edges))
+            spellings = {each: fold_case(each) for each in uppercase_variants(normalize_text(bare))}
+            found += (
+                _Keyword(entry, key, *edges, capitals)
+                for capitals, key in spellings.items()
+                if key != letters
+            )
+    return found
+
+
+def _compile_set(texts: Sequence[str], options: Any) -> Any:
+    """Return an RE2 set that tells which of `texts` occur; None without any."""
+    if not texts:
+        return None
+    found = load_re2().Set.SearchSet(options)
+    for text in texts:
+        found.Add(text)
+    found.Compile()
+    return found
+
+
+def _match_set(search_set: Any, text: str) -> Sequence[int]:
+    """Return the indices of the entries of a set that occur in a text."""
+    found: list[int] | None = search_set and search_set.Match(text)
+    return found or ()
+
+
+class KeywordMatcher:
+    """The compiled keywords, presets and patterns of a rule. Building them takes milliseconds."""
+
+    def __init__(self, rule: AutomodRule) -> None:
+        presets = (word for preset in rule.presets for word in PRESETS[preset])
+        self._keywords = _parse_keywords([*rule.keywords, *presets])
+        self._allowed = _parse_keywords(rule.allow_list)
+        # Normalizing removes invisible characters, so entries with nothing else need the raw text.
+        bare = {keyword: keyword.strip().strip("*").strip() for keyword in rule.keywords}
+        self._invisible = {
+            entry: text for entry, text in bare.items() if text and not normalize_text(text)
+        }
+        letters = [keyword.letters for keyword in self._keywords]
+        # RE2 needs room for the program, and for some states of its automaton.
+        max_bytes = MAX_PATTERN_MEMORY_BYTES + 200 * len("".join(letters).encode())
+        self._any_keyword = _compile_set(letters, re2_options(max_bytes, literal=True))
+        self._patterns = [(pattern, compile_pattern(pattern)) for pattern in rule.patterns]
+        sources = [compiled.pattern for _, compiled in self._patterns]
+        self._any_pattern = _compile_set(
+            sources, re2_options(MAX_PATTERN_MEMORY_BYTES * (2 * len(sources) + 1))
+        )
+
+    def find(self, submission: Submission) -> AutomodMatch | None:
+        """Return the first match in what a member wrote."""
+        for variant in submission.variants:
+            if match := self._match_keywords(variant) or self._match_patterns(variant):
+                return match
+        return None
+
+    def _match_keywords(self, variant: TextVariant) -> AutomodMatch | None:
+        text, key = variant.spaced, variant.key
+        allowed: list[Span] | None = None
+        for index in _match_set(self._any_keyword, key):
+            keyword = self._keywords[index]
+            if variant.source and not _targets_markup(keyword.letters, keyword.letters):
+                continue
+            for start, end in keyword.spans(text, key):
+                allowed = self._allowed_spans(text) if allowed is None else allowed
+                if not _is_covered(allowed, start, end):
+                    content = text[start:end]
+                    folded = variant.folded or content not in " ".join(variant.text.split())
+                    return AutomodMatch(keyword=keyword.written, content=content, folded=folded)
+        for entry, content in self._invisible.items():
+            if content in variant.text:
+                return AutomodMatch(keyword=entry, content=content)
+        return None
+
+    def _match_patterns(self, variant: TextVariant) -> AutomodMatch | None:
+        text = variant.text
+        for index in _match_set(self._any_pattern, text):
+            pattern, compiled = self._patterns[index]
+            allowed = self._allowed_spans(text)
+            spans = _iter_matches(compiled, text, trim=r"\b" in pattern)
+            for number, (start, end) in enumerate(islice(spans, MAX_ALLOWED_MATCHES + 1)):
+                content = text[start:end]
+                if variant.source and not _targets_markup(pattern, content):
+                    continue
+                if number == MAX_ALLOWED_MATCHES or not _is_covered(allowed, start, end):
+                    return AutomodMatch(keyword=pattern, content=content, folded=variant.folded)
+        return None
+
+    def _allowed_spans(self, text: str) -> list[Span]:
+        """Return where allowed words start, in order, each with the furthest end so far."""
+        key = fold_case(text)
+        spans = sorted(span for each in self._allowed for span in each.spans(text, key))
+        return [*accumulate(spans, lambda last, span: (span[0], max(last[1], span[1])))]
+
+
+def _targets_markup(entry: str, content: str) -> bool:
+    """Return whether a match in raw Markdown is meant: it has markup, or its entry names an ID."""
+    return bool(_ID.search(entry)) or any(mark in entry for mark in _MARKUP.findall(content))
+
+
+def _iter_matches(compiled: Any, text: str, *, trim: bool) -> Iterator[Span]:
+    """Yield the matches of a pattern. With `trim`, without the neighbors that its edges took."""
+    offset = 0
+    while offset <= len(text) and (found := compiled.search(text, offset)) is not None:
+        start, end = found.span()
+        if trim and end - start > 2:
+            start += not is_word_character(text[start])
+            end -= not is_word_character(text[end - 1])
+        yield start, end
+        offset = max(end, offset + 1)
+
+
+def _is_covered(allowed: Sequence[Span], start: int, end: int) -> bool:
+    index = bisect_left(allowed, (start + 1, 0))
+    return index > 0 and end <= allowed[index - 1][1]

@@ -1,0 +1,158 @@
+"""Events of automod (Discord topic, "Gateway events"), and of queues that wait for moderators."""
+
+from typing import Any, ClassVar
+
+from msgspec import Struct
+
+from hearth.core.events.base import (
+    USERS_ONLY_INTENT,
+    AudienceKind,
+    Event,
+    EventContext,
+    Intent,
+    event,
+    guild_id_field,
+)
+from hearth.core.guilds.members import Member
+from hearth.core.guilds.models import Snapshot
+from hearth.core.moderation.automod.models import (
+    AutomodRule,
+    RuleAction,
+    action_object,
+    rule_object,
+)
+from hearth.core.moderation.reports.visibility import ReportSubject
+from hearth.core.permissions import P
+from hearth.core.threads.access import NO_TIMEOUT_MS
+from hearth.core.users.events import UserEvent
+from hearth.core.wire_names import wire_name
+
+_RULE_INTENT, _EXECUTION_INTENT = (
+    Intent.AUTO_MODERATION_CONFIGURATION,
+    Intent.AUTO_MODERATION_EXECUTION,
+)
+
+
+@event("AUTO_MODERATION_RULE_CREATE", intent=_RULE_INTENT, needs=P.MANAGE_GUILD)
+@wire_name("RuleCreated")
+class RuleCreated(Event):
+    """An automod rule was created."""
+
+    rule: AutomodRule
+
+    def data(self, context: EventContext) -> Any:
+        return rule_object(self.rule)
+
+
+@event("AUTO_MODERATION_RULE_UPDATE", intent=_RULE_INTENT, needs=P.MANAGE_GUILD)
+@wire_name("RuleUpdated")
+class RuleUpdated(RuleCreated):
+    """An automod rule was changed."""
+
+
+@event("AUTO_MODERATION_RULE_DELETE", intent=_RULE_INTENT, needs=P.MANAGE_GUILD)
+@wire_name("RuleDeleted")
+class RuleDeleted(RuleCreated):
+    """An automod rule was deleted."""
+
+
+class AutomodExecution(Struct, frozen=True, gc=False, kw_only=True):
+    """One action that a rule has taken. A blocked message has no ID, and a name no channel."""
+
+    rule_id: int
+    trigger_type: int
+    action: RuleAction
+    user_id: int
+    channel_id: int | None
+    message_id: int | None
+    alert_id: int | None
+    content: str
+    keyword: str | None
+    matched_content: str | None
+
+
+@event(
+    "AUTO_MODERATION_ACTION_EXECUTION",
+    intent=_EXECUTION_INTENT,
+    to="messages",
+    needs=P.MANAGE_GUILD,
+    content=True,
+)
+@wire_name("ActionExecuted")
+class ActionExecuted(Event):
+    """An automod rule took an action. For a member's name, no channel limits the audience."""
+
+    done: AutomodExecution
+
+    @property
+    def channel_id(self) -> int:
+        return self.done.channel_id or 0
+
+    def data(self, context: EventContext) -> Any:
+        execution = self.done
+        return {
+            **self.redacted_data(context),
+            "content": execution.content,
+            "matched_content": execution.matched_content,
+        }
+
+    def redacted_data(self, context: EventContext) -> Any:
+        execution = self.done
+        ids = {
+            "channel_id": execution.channel_id,
+            "message_id": execution.message_id,
+            "alert_system_message_id": execution.alert_id,
+        }
+        return {
+            **guild_id_field(context),
+            "action": action_object(execution.action),
+            "rule_id": str(execution.rule_id),
+            "rule_trigger_type": execution.trigger_type,
+            "user_id": str(execution.user_id),
+            **{name: str(value) for name, value in ids.items() if value is not None},
+            "content": "",
+            "matched_keyword": execution.keyword,
+            "matched_content": None,
+        }
+
+
+@wire_name("ProfileActionExecuted")
+class ProfileActionExecuted(ActionExecuted):
+    """An automod rule took an action because of a member's name."""
+
+    to: ClassVar[AudienceKind] = "guild"
+
+
+@event("REPORTS_UPDATE", intent=USERS_ONLY_INTENT, needs=P.MODERATE_MEMBERS)
+@wire_name("ReportsUpdate")
+class ReportsUpdate(Event):
+    """The reports of a guild changed. Each moderator reads the list again, as far as they may."""
+
+    subject: ReportSubject | None = None
+
+    def is_visible_to(self, snapshot: Snapshot, member: Member) -> bool:
+        return self.subject is None or self.subject.is_visible_to(snapshot, member, NO_TIMEOUT_MS)
+
+    def data(self, context: EventContext) -> Any:
+        return guild_id_field(context)
+
+
+@event("APPEALS_UPDATE", intent=USERS_ONLY_INTENT, needs=P.BAN_MEMBERS)
+@wire_name("AppealsUpdate")
+class AppealsUpdate(ReportsUpdate):
+    """An appeal against a ban was made or decided."""
+
+
+@event("CLAIM_REQUESTS_UPDATE", intent=USERS_ONLY_INTENT, needs=P.ADMINISTRATOR)
+@wire_name("ClaimRequestsUpdate")
+class ClaimRequestsUpdate(ReportsUpdate):
+    """The requests for imported authors may have changed."""
+
+
+@event("USER_CASES_UPDATE", intent=USERS_ONLY_INTENT, to="user")
+@wire_name("CasesUpdate")
+class CasesUpdate(UserEvent):
+    """One of the user's reports or appeals was decided, or the user has read the outcomes."""
+
+    def data(self, context: EventContext) -> Any:
+        return {}

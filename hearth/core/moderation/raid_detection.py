@@ -1,0 +1,133 @@
+"""Detects raids: compares the joins of the last minutes with a guild's own normal.
+
+docs/decisions/0099-raids.md explains the numbers.
+"""
+
+from collections import Counter
+from collections.abc import Iterable
+from typing import Final
+
+from msgspec import Struct
+
+MINUTE_MS: Final = 60_000
+HOUR_MS: Final = 60 * MINUTE_MS
+DAY_MS: Final = 24 * HOUR_MS
+
+WINDOWS: Final = ((MINUTE_MS, 1), (10 * MINUTE_MS, 2), (HOUR_MS, 6))
+"""The periods in which joins are counted, each with its limit in multiples of a minute's."""
+
+MIN_JOIN_LIMIT: Final = 10
+"""Joins in a minute that raise the alarm in a quiet guild."""
+
+BASELINE_MULTIPLIER: Final = 3
+"""The limit of a busy guild, in multiples of its normal."""
+
+HISTORY_DAYS: Final = 28
+"""Days of history that the normal is taken from."""
+
+OUTLIER_DAYS: Final = 2
+"""The busiest days that do not count as normal, such as a launch or an earlier raid."""
+
+ESTABLISHED_MEMBERS, ESTABLISHED_AGE_MS = 50, 7 * DAY_MS
+"""A guild has a normal once this many members have stayed this long. Before, no alarm is raised."""
+
+MIN_POSTING_NEWCOMERS: Final = 3
+"""Joins in a minute from which the messages of these newcomers count too."""
+
+
+class JoinBaseline(Struct, frozen=True, gc=False):
+    """The most joins of a busy day in each of the `WINDOWS`, as measured at `wall_ms`."""
+
+    wall_ms: int
+    peaks: tuple[int, ...]
+    established: bool
+
+    def limits(self, custom_limit: int | None) -> list[int] | None:
+        """Return the limit of each window, or None if the guild is too young for an alarm.
+
+        `custom_limit` is the limit for a minute that moderators set.
+        """
+        if custom_limit is not None:
+            return [custom_limit * times for _, times in WINDOWS]
+        if not self.established:
+            return None
+        pairs = zip(WINDOWS, self.peaks, strict=True)
+        return [
+            max(MIN_JOIN_LIMIT * times, BASELINE_MULTIPLIER * peak) for (_, times), peak in pairs
+        ]
+
+
+def measure_join_baseline(joined_ms: Iterable[int], wall_ms: int) -> JoinBaseline:
+    """Return a guild's normal from the times at which its members joined."""
+    times = list(joined_ms)
+    first, last = wall_ms - HISTORY_DAYS * DAY_MS, wall_ms - HOUR_MS
+    minutes = Counter(time // MINUTE_MS for time in times if first <= time < last)
+    peaks: list[int] = []
+    for window_ms, _ in WINDOWS:
+        joins = Counter[int]()
+        for minute, count in minutes.items():
+            joins[minute * MINUTE_MS // window_ms] += count
+        days = Counter[int]()
+        for window, count in joins.items():
+            day = window * window_ms // DAY_MS
+            days[day] = max(days[day], count)
+        usual = sorted(days.values(), reverse=True)[OUTLIER_DAYS:]
+        peaks.append(usual[0] if usual else 0)
+    settled_ms = wall_ms - ESTABLISHED_AGE_MS
+    settled = len([time for time in times if time <= settled_ms]) >= ESTABLISHED_MEMBERS
+    return JoinBaseline(wall_ms, tuple(peaks), settled)
+
+
+class Newcomer(Struct, gc=False):
+    """One join, and the number of messages that followed."""
+
+    joined_ms: int
+    messages: int = 0
+
+
+class JoinMeter:
+    """The joins of a guild in the last hour. An account that joins repeatedly counts once."""
+
+    __slots__ = ("baseline", "newcomers")
+
+    def __init__(self) -> None:
+        self.newcomers: dict[int, Newcomer] = {}
+        """By user ID, the oldest first."""
+        self.baseline: JoinBaseline | None = None
+
+    def record_join(self, user_id: int, wall_ms: int) -> None:
+        """Count a join, and forget those that are older than an hour."""
+        newcomers = self.newcomers
+        newcomers.pop(user_id, None)
+        newcomers[user_id] = Newcomer(wall_ms)
+        while newcomers[oldest := next(iter(newcomers))].joined_ms <= wall_ms - HOUR_MS:
+            del newcomers[oldest]
+
+    def record_message(self, user_id: int, wall_ms: int) -> bool:
+        """Count a message if its author joined in the last minute; return whether it counted."""
+        newcomer = self.newcomers.get(user_id)
+        if newcomer is None or newcomer.joined_ms <= wall_ms - MINUTE_MS:
+            return False
+        newcomer.messages += 1
+        return True
+
+    def joined_since(self, first_ms: int) -> list[int]:
+        """Return the users who joined after a time, the newest first."""
+        found: list[int] = []
+        for user_id in reversed(self.newcomers):
+            if self.newcomers[user_id].joined_ms <= first_ms:
+                break
+            found.append(user_id)
+        return found
+
+    def find_suspects(self, limits: list[int], wall_ms: int) -> list[int]:
+        """Return the newcomers of the longest window that has reached its limit, if there is one.
+
+        In the last minute, joins and messages together also must stay below twice the limit.
+        """
+        for (window_ms, _), limit in reversed(list(zip(WINDOWS, limits, strict=True))):
+            if len(self.newcomers) >= limit <= len(found := self.joined_since(wall_ms - window_ms)):
+                return found
+        found = self.joined_since(wall_ms - MINUTE_MS)
+        activity = sum(1 + self.newcomers[user_id].messages for user_id in found)
+        return found if len(found) >= MIN_POSTING_NEWCOMERS and activity >= 2 * limits[0] else []

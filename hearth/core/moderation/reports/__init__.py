@@ -1,0 +1,1 @@
+"""Models and visibility rules for reports and ban appeals."""

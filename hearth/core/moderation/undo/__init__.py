@@ -1,0 +1,1 @@
+"""Recorded moderator actions and their reversible effects."""

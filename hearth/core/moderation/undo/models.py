@@ -1,0 +1,173 @@
+"""Recorded actions of moderators, and what is kept so that they can be undone.
+
+New fields need a default, because effects are stored as JSON.
+"""
+
+from typing import Any, Literal
+
+from msgspec import Struct
+
+from hearth.core.guilds.bans import Ban
+from hearth.core.guilds.channels import Overwrite
+from hearth.core.guilds.members import Member
+from hearth.core.guilds.roles import Role
+from hearth.core.messages.files.assets import Asset
+from hearth.core.wire_names import wire_name
+
+Subject = Literal["guild", "channel", "role", "member"]
+
+
+class FieldChanged(Struct, frozen=True, tag="field"):
+    """One field of a stored object, with both values as JSON has them."""
+
+    subject: Subject
+    id: int
+    field: str
+    old: Any
+    new: Any
+
+
+class OverwriteChanged(Struct, frozen=True, tag="overwrite"):
+    """The overwrite of a channel for the role or member `id`. None means that there is none."""
+
+    channel_id: int
+    id: int
+    old: Overwrite | None
+    new: Overwrite | None
+
+
+class HoldersChanged(Struct, frozen=True, tag="holders"):
+    """The members who were `given` a role, or who lost it."""
+
+    role_id: int
+    given: bool
+    user_ids: tuple[int, ...]
+
+
+class ChannelCreated(Struct, frozen=True, tag="channel_created"):
+    """A channel that was created or restored."""
+
+    id: int
+    name: str
+
+
+class ChannelDeleted(Struct, frozen=True, tag="channel_deleted"):
+    """A deleted channel or thread. Its row stays, marked by a `DeletedChannel`."""
+
+    id: int
+
+
+class RoleCreated(Struct, frozen=True, tag="role_created"):
+    """A role that was created or restored."""
+
+    id: int
+    name: str
+
+
+class RoleDeleted(Struct, frozen=True, tag="role_deleted"):
+    """A deleted role. Its members and overwrites are effects of their own."""
+
+    role: Role
+
+
+class MembersRemoved(Struct, frozen=True, tag="removed", omit_defaults=True):
+    """Members who were kicked, banned or pruned. Each person has a `RetainedMember`."""
+
+    user_ids: tuple[int, ...]
+    threads: tuple[tuple[int, int], ...] = ()
+    """The threads that they had joined, as pairs of a thread's and a user's ID."""
+    overwrites: tuple[OverwriteChanged, ...] = ()
+    """The personal channel permissions that they lost."""
+
+
+class BanChanged(Struct, frozen=True, tag="ban"):
+    """A ban that was `added` or lifted."""
+
+    ban: Ban
+    added: bool
+
+
+Effect = (
+    FieldChanged
+    | OverwriteChanged
+    | HoldersChanged
+    | ChannelCreated
+    | ChannelDeleted
+    | RoleCreated
+    | RoleDeleted
+    | MembersRemoved
+    | BanChanged
+)
+
+
+@wire_name("ModeratorAction")
+class ModeratorAction(Struct, frozen=True, kw_only=True):
+    """One action in a guild with its effects. Deleted messages are rows of `RetainedMessage`.
+
+    `action_type` and `target_id` are those of the audit log. `user_id` is None for the operator and
+    the server. `undoes` is the action that this one took back.
+    """
+
+    id: int
+    guild_id: int
+    user_id: int | None
+    action_type: int
+    target_id: int | None
+    reason: str | None = None
+    effects: tuple[Effect, ...] = ()
+    undoes: int | None = None
+    undone: bool = False
+
+
+@wire_name("DeletedChannel")
+class DeletedChannel(Struct, frozen=True, gc=False, kw_only=True):
+    """Marks a channel as deleted. Its row, and every row that belongs to it, stays hidden."""
+
+    channel_id: int
+    action_id: int
+
+
+@wire_name("KeptMember")
+class RetainedMember(Struct, frozen=True, gc=False, kw_only=True):
+    """A membership as it was before its removal."""
+
+    action_id: int
+    guild_id: int
+    user_id: int
+    member: Member | None = None
+
+
+class RetainedMark(Struct, frozen=True, gc=False, array_like=True):
+    """The users who set one mark on a message, such as a reaction."""
+
+    name: bytes
+    label: bytes
+    user_ids: tuple[int, ...]
+
+
+@wire_name("KeptMessage")
+class RetainedMessage(Struct, frozen=True, gc=False, kw_only=True):
+    """The copy of a deleted message. `author_id` is None for a webhook."""
+
+    id: int
+    action_id: int
+    channel_id: int
+    author_id: int | None
+    record: bytes
+    pinned_at_ms: int | None = None
+    marks: tuple[RetainedMark, ...] = ()
+
+
+@wire_name("KeptBlob")
+class RetainedBlob(Struct, frozen=True, gc=False, kw_only=True):
+    """Keeps the file of a deleted message, or an image, which has its `asset`.
+
+    `name` is the ID of the attachment or the path of the image. `user_id` owns the image.
+    """
+
+    action_id: int
+    name: str
+    blob: bytes
+    message_id: int | None = None
+    user_id: int | None = None
+    asset: Asset | None = None

@@ -1,0 +1,1 @@
+"""Email addresses, templates, digests and the mailer interface."""

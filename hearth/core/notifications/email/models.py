@@ -1,0 +1,90 @@
+"""E-mail: addresses of people, letters that wait, digests, and known devices."""
+
+import re
+from typing import Annotated
+from unicodedata import category
+
+from msgspec import Meta, Struct
+
+from hearth.core.text.addresses import deliverable_email
+from hearth.core.validation import FormProblem
+from hearth.core.wire_names import wire_name
+
+MAX_ADDRESS_LENGTH = 254
+"""Maximum characters of an address (RFC 5321)."""
+
+_LABEL = r"[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?"
+_ADDRESS = re.compile(rf"[\w.!#$%&'*+/=?^`{{|}}~-]{{1,64}}@{_LABEL}(?:\.{_LABEL})*", re.A | re.I)
+
+
+@wire_name("MailAddress")
+class EmailAddress(Struct, frozen=True, gc=False, kw_only=True):
+    """A person's e-mail address: sealed, and as a keyed hash that finds it."""
+
+    user_id: int
+    address: bytes
+    hash: bytes
+    verified_at_ms: int | None = None
+    """When the person confirmed the address; None until then."""
+
+
+@wire_name("QueuedLetter")
+class QueuedEmail(Struct, frozen=True, gc=False, kw_only=True):
+    """A letter that waits for the mail server. `content` is a sealed `OutgoingEmail`."""
+
+    id: int
+    user_id: int
+    content: bytes
+    due_at_ms: int
+    expires_at_ms: int
+    tries: int = 0
+
+
+@wire_name("Digest")
+class Digest(Struct, frozen=True, gc=False, kw_only=True):
+    """The last digest that a person got, and the newest message in it."""
+
+    user_id: int
+    sent_at_ms: int
+    message_id: int
+
+
+@wire_name("KnownDevice")
+class KnownDevice(Struct, frozen=True, gc=False, kw_only=True):
+    """A device from which a person has logged in, as a keyed hash."""
+
+    user_id: int
+    hash: bytes
+    seen_at_ms: int
+
+
+EmailInput = Annotated[str, Meta(max_length=320)]
+"""An e-mail address, as somebody types it."""
+
+
+def email_address_problem(text: str) -> FormProblem | None:
+    """Return what is wrong with an e-mail address, or None."""
+    local, _, domain = deliverable_email(text).partition("@")
+    dots = local.startswith(".") or local.endswith(".") or ".." in local
+    # Email software decodes "=?…?=" (RFC 2047), and would write to another address.
+    is_encoded = "=?" in local
+    # Letters of all scripts are allowed (RFC 6531), and the limits count their bytes.
+    shape = "".join("a" * len(c.encode()) if category(c)[0] in "LMN" else c for c in local)
+    shape += f"@{domain}"
+    if len(shape) <= MAX_ADDRESS_LENGTH and not (dots or is_encoded) and _ADDRESS.fullmatch(shape):
+        return None
+    return ("email",), "EMAIL_TYPE_INVALID_EMAIL", "Not a well formed email address."
+
+
+@wire_name("Verify")
+class VerifyEmailForm(Struct, kw_only=True):
+    """Body of verify_email: the code at the end of the link in the email."""
+
+    token: Annotated[str, Meta(min_length=1, max_length=512)]
+
+
+@wire_name("Verified")
+class VerifiedEmailObject(Struct, gc=False, kw_only=True):
+    """The account whose address is confirmed now. The link does not log anybody in."""
+
+    user_id: str

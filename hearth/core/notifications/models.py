@@ -1,0 +1,266 @@
+"""A person's notification preferences, and the reasons for sent and unsent notifications."""
+
+from collections.abc import Iterable
+from functools import lru_cache
+from typing import Annotated, Literal
+from zoneinfo import ZoneInfo
+
+import msgspec
+from msgspec import UNSET, Meta, Struct, UnsetType
+
+from hearth.core.notifications.push.errors import delivery_error_name
+from hearth.core.serialization import Form, Snowflake, timestamp
+from hearth.core.users.settings import NotificationSettings, UserSetting
+from hearth.core.validation import FormProblem
+from hearth.core.wire_names import wire_name
+
+PREFERENCES_SETTING_KIND = 16
+"""The kind of `UserSetting` with notification preferences. Kinds below it belong to Discord."""
+
+MAX_KEYWORDS = 50
+MAX_ALLOWED_USERS = 100
+"""Maximum people who may notify during quiet hours."""
+
+MAX_QUIET_PERIODS = 21
+"""Maximum periods of quiet hours: three for each day of the week."""
+
+MAX_DELAY_S = 3600
+"""Maximum delay of a notification in seconds."""
+
+MAX_DECISIONS = 50
+"""Decisions that are kept for each person."""
+
+WAIT_EXPIRY_MS = 2 * 3_600_000
+"""Time after which a wait has lapsed. Failed notifications are tried for about an hour."""
+
+TimeOfDay = Annotated[str, Meta(pattern=r"^([01][0-9]|2[0-3]):[0-5][0-9]\Z")]
+Weekday = Annotated[int, Meta(ge=0, le=6)]
+DigestFrequency = Literal["hourly", "daily", "never"]
+DecisionResult = Literal["sent", "waiting", "digest", "never", "failed"]
+
+
+class QuietHours(Struct, frozen=True, kw_only=True):
+    """A period without notifications that begins on these days; 0 is Monday.
+
+    If `end` is not after `start`, the period ends on the next day.
+    """
+
+    days: Annotated[tuple[Weekday, ...], Meta(min_length=1, max_length=7)]
+    start: TimeOfDay
+    end: TimeOfDay
+
+
+class NotificationPreferences(Struct, frozen=True, kw_only=True):
+    """A person's notification preferences. New fields need a default, for stored ones."""
+
+    keywords: tuple[str, ...] = ()
+    delay_s: int = 60
+    quiet_hours: tuple[QuietHours, ...] = ()
+    time_zone: str = "UTC"
+    allowed_user_ids: tuple[int, ...] = ()
+    show_text: bool = True
+    mail: DigestFrequency = "hourly"
+
+
+DEFAULT_PREFERENCES = NotificationPreferences()
+"""The preferences of a person who has changed nothing."""
+
+_decode_preferences = msgspec.json.Decoder(NotificationPreferences).decode
+
+
+def parse_preferences(data: bytes | None) -> NotificationPreferences:
+    """Return stored preferences, or the standard ones."""
+    return DEFAULT_PREFERENCES if data is None else _decode_preferences(data)
+
+
+def preferences_row(user_id: int, preferences: NotificationPreferences) -> UserSetting:
+    """Return preferences as they are stored."""
+    return UserSetting(
+        user_id=user_id, kind=PREFERENCES_SETTING_KIND, data=msgspec.json.encode(preferences)
+    )
+
+
+class Decision(Struct, frozen=True, gc=False, array_like=True, kw_only=True):
+    """Why a person was notified of a message, or was not. It has no text.
+
+    Many people share one object. `until_ms` is the end of a delay, a mute or quiet hours. `way` is
+    the way that the notification took. `detail` explains a failure in a sentence.
+    """
+
+    message_id: int
+    channel_id: int
+    guild_id: int
+    at_ms: int
+    result: DecisionResult
+    rule: str
+    until_ms: int | None = None
+    way: str = ""
+    detail: str = ""
+
+
+@wire_name("Decisions")
+class StoredDecisions(Struct, frozen=True, gc=False, kw_only=True):
+    """A person's last decisions as they are stored: `data` is their MessagePack, oldest first."""
+
+    user_id: int
+    data: bytes
+
+
+class RecipientSettings(Struct, frozen=True, gc=False, kw_only=True):
+    """The wishes of one person. `settings` are by guild ID, with 0 for private channels.
+
+    `do_not_disturb` is the status that the person's clients set at their start.
+    """
+
+    settings: dict[int, NotificationSettings] = {}
+    blocked: frozenset[int] = frozenset()
+    preferences: NotificationPreferences = DEFAULT_PREFERENCES
+    do_not_disturb: bool = False
+    locale: str = "en-US"
+
+
+PERSISTENT_RULES = frozenset(
+    {
+        "channel_muted",
+        "category_muted",
+        "community_muted",
+        "dms_muted",
+        "level_mentions",
+        "level_nothing",
+        "push_off",
+        "thread_not_joined",
+    }
+)
+"""Rules that hold for message after message. Only the last decision of each channel is kept."""
+
+
+def merge_decisions(old: Iterable[Decision], new: Iterable[Decision]) -> list[Decision]:
+    """Return a person's last decisions, oldest first.
+
+    A message has one decision, the latest. Notifications that still wait are never dropped. A
+    message waits no longer once a later one of its channel is sent, has failed or was read.
+    """
+    last: dict[int, Decision] = {}
+    for decision in (*old, *new):
+        last.pop(decision.message_id, None)
+        last[decision.message_id] = decision
+    kept: list[Decision] = []
+    seen: set[tuple[int, str]] = set()
+    done: dict[int, int] = {}
+    now_ms = max((decision.at_ms for decision in last.values()), default=0)
+    for decision in reversed(last.values()):
+        if decision.result in ("sent", "failed") or decision.rule == "read":
+            done[decision.channel_id] = max(decision.message_id, done.get(decision.channel_id, 0))
+        is_waiting = decision.result == "waiting"
+        if is_waiting and decision.message_id < done.get(decision.channel_id, 0):
+            continue
+        key = decision.channel_id, decision.rule
+        if decision.rule in PERSISTENT_RULES and decision.result == "never":
+            if key in seen:
+                continue
+            seen.add(key)
+        is_waiting = is_waiting and (decision.until_ms or decision.at_ms) > now_ms - WAIT_EXPIRY_MS
+        if len(kept) < MAX_DECISIONS or is_waiting:
+            kept.append(decision)
+    kept.reverse()
+    return kept
+
+
+# Replies
+
+
+class PreferencesObject(Struct, gc=False, kw_only=True):
+    """A person's notification preferences."""
+
+    keywords: list[str]
+    delay_s: int
+    quiet_hours: list[QuietHours]
+    time_zone: str
+    allowed_user_ids: list[str]
+    show_text: bool
+    mail: DigestFrequency
+
+
+def preferences_object(preferences: NotificationPreferences) -> PreferencesObject:
+    """Return preferences as their owner sees them."""
+    return PreferencesObject(
+        keywords=list(preferences.keywords),
+        delay_s=preferences.delay_s,
+        quiet_hours=list(preferences.quiet_hours),
+        time_zone=preferences.time_zone,
+        allowed_user_ids=[str(user_id) for user_id in preferences.allowed_user_ids],
+        show_text=preferences.show_text,
+        mail=preferences.mail,
+    )
+
+
+class DecisionObject(Struct, gc=False, kw_only=True):
+    """A decision about one message. `rule` is a stable name; `until` is the end of its effect.
+
+    `detail` is a sentence about a failure. `detail_name` is its short name, from which clients can
+    make a text in another language.
+    """
+
+    message_id: str
+    channel_id: str
+    guild_id: str | None
+    at: str
+    result: DecisionResult
+    way: str | None
+    rule: str
+    until: str | UnsetType = UNSET
+    detail: str | UnsetType = UNSET
+    detail_name: str | UnsetType = UNSET
+
+
+def decision_object(decision: Decision) -> DecisionObject:
+    """Return a decision as its person sees it."""
+    until = decision.until_ms
+    return DecisionObject(
+        message_id=str(decision.message_id),
+        channel_id=str(decision.channel_id),
+        guild_id=str(decision.guild_id) if decision.guild_id else None,
+        at=timestamp(decision.at_ms),
+        result=decision.result,
+        way=decision.way or None,
+        rule=decision.rule,
+        until=UNSET if until is None else timestamp(until),
+        detail=decision.detail or UNSET,
+        detail_name=delivery_error_name(decision.detail) or UNSET,
+    )
+
+
+# Requests
+
+Keyword = Annotated[str, Meta(min_length=1, max_length=64)]
+
+
+class PreferencesPatch(Form, kw_only=True):
+    """Body of update_notification_preferences. Fields that are left out do not change."""
+
+    keywords: Annotated[list[Keyword], Meta(max_length=MAX_KEYWORDS)] | UnsetType = UNSET
+    delay_s: Annotated[int, Meta(ge=0, le=MAX_DELAY_S)] | UnsetType = UNSET
+    quiet_hours: Annotated[list[QuietHours], Meta(max_length=MAX_QUIET_PERIODS)] | UnsetType = UNSET
+    time_zone: Annotated[str, Meta(min_length=1, max_length=64)] | UnsetType = UNSET
+    allowed_user_ids: Annotated[list[Snowflake], Meta(max_length=MAX_ALLOWED_USERS)] | UnsetType = (
+        UNSET
+    )
+    show_text: bool | UnsetType = UNSET
+    mail: DigestFrequency | UnsetType = UNSET
+
+    def problems(self) -> Iterable[FormProblem]:
+        """Check the time zone, and that each keyword has a letter or digit."""
+        if self.time_zone is not UNSET and find_time_zone(self.time_zone) is None:
+            yield ("time_zone",), "TIME_ZONE_INVALID", "Not a time zone such as Europe/Berlin"
+        for i, keyword in enumerate(self.keywords or ()):
+            if not any(letter.isalnum() for letter in keyword):
+                yield ("keywords", i), "KEYWORD_INVALID", "Must have a letter or a digit"
+
+
+@lru_cache(1024)
+def find_time_zone(name: str) -> ZoneInfo | None:
+    """Return a time zone by its name, or None if this machine does not know it."""
+    try:
+        return ZoneInfo(name)
+    except (KeyError, ValueError, OSError):
+        return None

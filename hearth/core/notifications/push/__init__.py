@@ -1,0 +1,1 @@
+"""Devices, providers and the transport interface for push notifications."""

@@ -1,0 +1,73 @@
+"""The port of the ways to notify a person who has no client open: push services and e-mail."""
+
+from typing import Literal, Protocol
+
+from msgspec import Struct
+
+
+class Notification(
+    Struct, frozen=True, gc=False, kw_only=True, forbid_unknown_fields=True, omit_defaults=True
+):
+    """One notification. On a device, it replaces the earlier one with the same `tag`."""
+
+    tag: str
+    title: str
+    body: str
+    path: str
+    """The page that a click opens, such as `/channels/1/2/3`."""
+    kind: Literal["message", "mention", "dm", "call", "reminder", "read", "test"]
+    """`read` says that everything under this tag was read elsewhere."""
+    at_ms: int
+    badge: int = 0
+    """Unread mentions and DMs of the person, for the badge of the app."""
+    silent: bool = False
+    icon: str = ""
+    """The path of the sender's image."""
+    guild_id: int = 0
+    channel_id: int = 0
+    message_id: int = 0
+    language: str = "en"
+    dismiss: tuple[tuple[str, int], ...] = ()
+    """Other tags that were read elsewhere, and when. The device closes their notifications."""
+
+    @property
+    def is_urgent(self) -> bool:
+        """Return whether the device should wake up for it."""
+        return self.kind in ("mention", "dm", "call", "reminder", "test")
+
+
+class Device(Struct, frozen=True, gc=False, kw_only=True, forbid_unknown_fields=True):
+    """A device that a person registered, with the address that its push service gave it.
+
+    The address and `auth` are secrets: anybody who knows them can send to the device.
+    """
+
+    id: int
+    user_id: int
+    way: str
+    address: str
+    key: str = ""
+    auth: str = ""
+    name: str = ""
+
+
+class DeliveryResult(Struct, frozen=True, gc=False, kw_only=True):
+    """The answer of a push service.
+
+    `gone` means that the device must be forgotten. `later` means that the service is busy or cannot
+    be reached. `refused` means that trying again does not help; `reason` is a sentence for people.
+    """
+
+    result: Literal["sent", "gone", "later", "refused"]
+    wait_s: float = 0.0
+    reason: str = ""
+    remedy: str = ""
+    """Advice for the operator, if the service has refused the server and not the device."""
+
+
+class PushTransport(Protocol):
+    """One push service, or one kind of them."""
+
+    async def send(self, device: Device, notification: Notification) -> DeliveryResult:
+        """Send a notification to one device. Never raises for a failure of the service."""
+        ...

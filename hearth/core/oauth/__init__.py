@@ -1,0 +1,1 @@
+"""Models and events for OAuth2, OpenID Connect and guild integrations."""

@@ -1,0 +1,48 @@
+"""Events of integrations: applications that are added to a guild, or removed."""
+
+from typing import Any
+
+from msgspec.structs import replace
+
+from hearth.core.events.base import Event, EventContext, Intent, event, guild_id_of
+from hearth.core.oauth.integrations import IntegrationObject
+from hearth.core.permissions import P
+from hearth.core.wire_names import wire_name
+
+
+@event("INTEGRATION_CREATE", intent=Intent.GUILD_INTEGRATIONS, needs=P.MANAGE_GUILD)
+@wire_name("IntegrationCreate")
+class IntegrationCreate(Event):
+    """An application was added to the guild."""
+
+    integration: IntegrationObject
+
+    def data(self, context: EventContext) -> Any:
+        return replace(self.integration, guild_id=str(guild_id_of(context)))
+
+
+@event("INTEGRATION_UPDATE", intent=Intent.GUILD_INTEGRATIONS, needs=P.MANAGE_GUILD)
+@wire_name("IntegrationUpdate")
+class IntegrationUpdate(IntegrationCreate):
+    """An application was added again, with other scopes or by another person."""
+
+
+@event("INTEGRATION_DELETE", intent=Intent.GUILD_INTEGRATIONS, needs=P.MANAGE_GUILD)
+@wire_name("IntegrationDelete")
+class IntegrationDelete(Event):
+    """An application was removed from the guild."""
+
+    application_id: int
+
+    def data(self, context: EventContext) -> Any:
+        id = str(self.application_id)
+        return {"id": id, "guild_id": str(guild_id_of(context)), "application_id": id}
+
+
+@event("GUILD_INTEGRATIONS_UPDATE", intent=Intent.GUILD_INTEGRATIONS)
+@wire_name("GuildIntegrationsUpdate")
+class GuildIntegrationsUpdate(Event):
+    """The guild's integrations changed."""
+
+    def data(self, context: EventContext) -> Any:
+        return {"guild_id": str(guild_id_of(context))}

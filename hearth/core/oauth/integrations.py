@@ -1,0 +1,119 @@
+"""Integrations: applications that were added to a guild (Discord reference, "Guild resource")."""
+
+from typing import Annotated
+
+from msgspec import UNSET, Meta, Struct, UnsetType
+
+from hearth.core.serialization import Bits, Snowflake
+from hearth.core.users.models import Application, User, UserObject, user_object
+from hearth.core.wire_names import wire_name
+
+BOT_SCOPE = "bot"
+COMMANDS_SCOPE = "applications.commands"
+
+
+@wire_name("Integration")
+class Integration(Struct, frozen=True, gc=False, kw_only=True):
+    """An application in a guild. `user_id` is the person who added it, member or not.
+
+    Without the scope `bot`, the guild has only its commands. Bots that the operator has added have
+    no stored integration. In the API, an integration has the ID of its application.
+    """
+
+    guild_id: int
+    application_id: int
+    bot_id: int
+    user_id: int
+    scopes: tuple[str, ...] = ()
+
+
+class InstallRequest(Struct, kw_only=True):
+    """An application that a person adds. Without `permissions`, the bot's role stays as it is."""
+
+    application_id: Snowflake
+    scopes: Annotated[list[str], Meta(max_length=2)]
+    permissions: Bits | None = None
+    only_check: bool = False
+
+
+class AccountObject(Struct, gc=False):
+    """The bot of an integration."""
+
+    id: str
+    name: str
+
+
+class IntegrationApplicationObject(Struct, gc=False, kw_only=True):
+    """The application of an integration. It has a `bot` if the bot is a member."""
+
+    id: str
+    name: str
+    icon: str | None
+    description: str
+    type: None = None
+    summary: str = ""
+    """Removed from Discord's reference, but discord.py needs it."""
+    bot: UserObject | UnsetType = UNSET
+
+
+class IntegrationObject(Struct, gc=False, kw_only=True):
+    """An integration. `user` has added it. Only events have `guild_id`."""
+
+    id: str
+    name: str
+    account: AccountObject
+    application: IntegrationApplicationObject
+    scopes: tuple[str, ...]
+    type: str = "discord"
+    enabled: bool = True
+    user: UserObject | UnsetType = UNSET
+    guild_id: str | UnsetType = UNSET
+
+
+def integration_object(
+    application: Application, bot: User, added_by: User | None, *, is_member: bool
+) -> IntegrationObject:
+    """Return an integration for a reply or an event."""
+    return IntegrationObject(
+        id=str(application.id),
+        name=application.name,
+        account=AccountObject(str(bot.id), application.name),
+        application=IntegrationApplicationObject(
+            id=str(application.id),
+            name=application.name,
+            icon=application.icon,
+            description=application.description,
+            bot=user_object(bot) if is_member else UNSET,
+        ),
+        scopes=(COMMANDS_SCOPE, BOT_SCOPE) if is_member else (COMMANDS_SCOPE,),
+        user=UNSET if added_by is None else user_object(added_by),
+    )
+
+
+class GuildBotObject(Struct, gc=False, kw_only=True):
+    """An integration with the rights of its bot in the guild.
+
+    `permissions` are in force. `withheld` are those that the bot's roles give, but that the person
+    who added it lacks. `stranded` tells that the bot has no rights because this person has left.
+    """
+
+    integration: IntegrationObject
+    role_id: str | None
+    permissions: str
+    withheld: str
+    stranded: bool
+    paused: bool = False
+    """Whether the bot is stranded because its owner was kicked or banned."""
+
+
+class GuildBotsObject(Struct, gc=False, kw_only=True):
+    """All integrations of a guild, and whether bots are capped at the people who added them."""
+
+    capped: bool
+    bots: list[GuildBotObject]
+
+
+class GuildBotsPatch(Struct, kw_only=True):
+    """Body of update_guild_bots."""
+
+    capped: bool

@@ -1,0 +1,1 @@
+"""Models and ports for operators: alerts, the operator log, exports and statistics."""

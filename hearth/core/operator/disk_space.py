@@ -1,0 +1,12 @@
+"""Decides when the free space of a disk is worth a warning."""
+
+MARGIN_BYTES = 1 << 30
+"""Free space above the reserve below which a disk is nearly full."""
+
+MARGIN_FRACTION = 0.05
+"""The same for small disks, as a part of their size."""
+
+
+def low_space_threshold(total_bytes: int, reserve_bytes: int) -> int:
+    """Return the free space below which a disk of this size is nearly full."""
+    return reserve_bytes + min(MARGIN_BYTES, int(total_bytes * MARGIN_FRACTION))

@@ -1,0 +1,209 @@
+"""The state of the server as the console shows it: settings, figures, backups and tasks."""
+
+from datetime import datetime
+from typing import Annotated, Any, Literal
+
+from msgspec import UNSET, Meta, Struct, UnsetType
+
+from hearth.core.backups.manifest import BackupCounts
+from hearth.core.backups.retention import BackupRecord
+from hearth.core.backups.takeover import TakeoverReason
+from hearth.core.voice.ports import MediaHealth
+from hearth.core.wire_names import wire_name
+
+
+@wire_name("StoredSettings")
+class StoredSettings(Struct, frozen=True, gc=False, kw_only=True):
+    """The one row with all settings of the console. `content` is a sealed JSON object."""
+
+    id: int
+    revision: int
+    """Counts the changes, so that no process applies an older row after a newer one."""
+    content: bytes
+
+
+class SettingInfo(Struct, kw_only=True):
+    """A setting. Of a `secret` one, `value` only says whether it is set."""
+
+    value: Any
+    default: Any
+    secret: bool
+    fixed: bool
+    """Whether the file or the environment decides it."""
+    stored: bool
+    """Whether the console has a value for it."""
+    at_start: bool
+    """Whether a change counts from the next start on."""
+    fault: str | None
+    """Why the stored value is not used."""
+
+
+class SettingList(Struct):
+    """The settings of the console, by `section.key`."""
+
+    settings: dict[str, SettingInfo]
+
+
+@wire_name("Figures")
+class StatisticsSample(Struct, frozen=True, gc=False, kw_only=True):
+    """The figures of the `step_s` seconds from `at_s` on, of which `minutes` were measured.
+
+    `messages` and `busy_permille` are sums over these minutes, `free_bytes` is their least value,
+    and the others are their greatest. A later period replaces the row with the same `slot`.
+    """
+
+    step_s: int = 0
+    slot: int = 0
+    at_s: int = 0
+    minutes: int = 1
+    online: int
+    messages: int
+    in_voice: int
+    busy_permille: int
+    """Use of the processor, in thousandths of one core."""
+    memory_bytes: int
+    free_bytes: int
+    lag_ms: int
+
+
+class TaskFinding(Struct, frozen=True):
+    """One result of a task, and what to do about it. `check` names the part of the server."""
+
+    check: str
+    state: Literal["ok", "warning", "trouble"]
+    text: str
+    todo: str = ""
+    take_over: TakeoverReason | UnsetType = UNSET
+    """The reason why backups wait for a take-over of their place, if they do."""
+    advice: str | UnsetType = UNSET
+    """For checks: a fixed name of `todo`. It is empty unless the advice has a button of its own."""
+
+
+class MaintenanceTask(Struct, kw_only=True):
+    """The last run of some long work. It still runs while `ended_at` is None."""
+
+    started_at: str
+    ended_at: str | None = None
+    findings: list[TaskFinding] = []
+    value: Any = None
+    """The result of the command that does the same, if the findings cannot tell it."""
+
+
+class BackupsState(Struct, kw_only=True):
+    """The scheduled backups. `kept` are those that the last run found at the place."""
+
+    place: str | None = None
+    running: bool = False
+    next_at: str | None = None
+    kept: list[BackupRecord] = []
+
+
+class CertificateState(Struct, kw_only=True):
+    """The certificate. `source` is `none` for plain HTTP, also behind a proxy."""
+
+    source: Literal["none", "files", "acme", "own"] = "none"
+    origin: str
+    names: list[str] = []
+    ends_at: str | None = None
+    renews_at: str | None = None
+    failure: TaskFinding | None = None
+    failed_at: str | None = None
+
+
+class UpdatesState(Struct, kw_only=True):
+    """Newer versions, and the way back from the last upgrade."""
+
+    looks: bool
+    """Whether the server has an address at which it looks for releases."""
+    suggested_url: str | None = None
+    """The release page of this build."""
+    looked_at: str | None = None
+    failure: str | None = None
+    newer: str | None = None
+    can_install: bool = False
+    steps: str
+    """How to install a release in a terminal."""
+    rollback_version: str | None = None
+    rollback_until: str | None = None
+    """When the snapshot is deleted. None if a rollback needs none, or is not possible."""
+    rollback_since: str | None = None
+    """When the snapshot was made. A rollback undoes everything since."""
+    can_roll_back: bool = False
+
+
+RecoveryStep = Literal[
+    "find", "test_key", "prepare", "restore", "discard", "rollback", "delete_kept"
+]
+
+
+class RecoveryForm(Struct):
+    """A step of a restore or a rollback.
+
+    `key` is the private key of `backup`. `place` has the settings of a place that is only read, by
+    `section.key`. Without them, the step reads the server's own place. `restore` names the
+    `preparation` that the operator has seen, and `rollback` the `version` to return to.
+    """
+
+    step: RecoveryStep
+    backup: Annotated[str, Meta(pattern=r"\A(\d{4}-\d\d-\d\d\.\d{1,9})?\Z")] = ""
+    key: Annotated[str, Meta(max_length=16_384)] = ""
+    place: Annotated[dict[str, Any], Meta(max_length=20)] = {}
+    preparation: Annotated[str, Meta(max_length=64)] = ""
+    version: Annotated[str, Meta(max_length=64)] = ""
+
+
+class PreparedRestore(Struct, kw_only=True):
+    """A backup that is fetched and verified. `returning` is 0: accounts stay deleted."""
+
+    id: str
+    backup: str
+    made_at: datetime
+    counts: BackupCounts
+    operators: list[str]
+    damaged_files: int
+    damaged_messages: int
+    other_server: bool
+    new_place: bool
+    """Whether the place of the backup becomes that of the server, which has none."""
+    returning: int = 0
+    authors_return: bool = False
+    """Whether erased imported authors come back, or objections to imports are lost."""
+
+
+class RecoveryResult(Struct, kw_only=True):
+    """The last restore of `backup`, or rollback to `version`. `returned` are deleted accounts."""
+
+    at: str
+    backup: str
+    version: str
+    failure: str
+    returned: list[str]
+    authors_returned: bool
+    log_lost: bool
+    """Whether the newer entries of the operator log could not be carried over."""
+    returned_count: int = 0
+    """The number of deleted accounts that are back. `returned` names only the first ones."""
+    settings_lost: bool = False
+    """Whether the newer settings of backups could not be carried over, so that backups wait."""
+
+
+class RecoveryState(Struct, kw_only=True):
+    """Restores. `obstacle` says why the console cannot, and `kept` are folders with older data."""
+
+    obstacle: str | None
+    prepared: PreparedRestore | None
+    kept: list[str]
+    last: RecoveryResult | None = None
+
+
+class MaintenanceState(Struct, kw_only=True):
+    """The facts that only the running server knows. `waiting` are settings for the next start."""
+
+    started_at: str
+    cluster: bool
+    waiting: list[str]
+    backups: BackupsState
+    certificate: CertificateState
+    updates: UpdatesState
+    recovery: RecoveryState
+    voice_processes: list[MediaHealth]

@@ -1,0 +1,65 @@
+"""The operator log and alerts. Only operators can read them."""
+
+from msgspec import Struct
+
+from hearth.core.backups.takeover import TakeoverReason, get_takeover_reason
+from hearth.core.serialization import timestamp
+from hearth.core.wire_names import wire_name
+
+UNKNOWN_UID = (1 << 32) - 1
+"""The system user of a call whose caller is unknown."""
+
+
+@wire_name("OperatorEntry")
+class OperatorLogEntry(Struct, frozen=True, gc=False, kw_only=True):
+    """One access by an operator. `uid` is the user of the operating system, for commands."""
+
+    id: int
+    at_ms: int
+    uid: int
+    action: str
+    target_id: int
+    person_id: int = 0
+    """The operator who used the console, or 0 for a command."""
+    summary: str = ""
+    """The request in English. People stand in it as `<@ID>`, so deleted accounts leave no name."""
+    refused: bool = False
+    """Whether the request ended with an error."""
+
+
+@wire_name("Alert")
+class Alert(Struct, frozen=True, gc=False, kw_only=True):
+    """A problem of the server, and what to do about it."""
+
+    key: str
+    text: str
+    remedy: str
+    raised_at_ms: int | None = None
+    """When the problem began. None once it is solved."""
+    mailed_at_ms: int = 0
+
+
+class AlertText(Struct, frozen=True, gc=False):
+    """The words of an alert: what happened, and what to do."""
+
+    text: str
+    remedy: str
+
+
+class AlertObject(Struct, frozen=True, gc=False):
+    """An alert as operators get it."""
+
+    key: str
+    text: str
+    remedy: str
+    since: str
+    take_over: TakeoverReason | None = None
+    """The reason why backups wait for a take-over of their place, if they do."""
+
+
+def alert_object(alert: Alert) -> AlertObject:
+    """Return an alert that is not cleared, as operators get it."""
+    since = timestamp(alert.raised_at_ms or 0)
+    return AlertObject(
+        alert.key, alert.text, alert.remedy, since, get_takeover_reason(alert.remedy)
+    )

@@ -1,0 +1,249 @@
+"""Counts and lists for the operator: a part of the `MetadataStore` port."""
+
+from collections.abc import AsyncIterator, Mapping
+from typing import Any, Literal, Protocol
+
+from msgspec import Struct
+
+from hearth.core.guilds.invites import Invite
+from hearth.core.ids import MAX_ID
+from hearth.core.operator.maintenance import (
+    MaintenanceState,
+    MaintenanceTask,
+    RecoveryForm,
+    SettingList,
+    StatisticsSample,
+    StoredSettings,
+    TaskFinding,
+)
+from hearth.core.operator.models import Alert, OperatorLogEntry
+
+
+class ServerTotals(Struct, frozen=True):
+    """The number of everything. `file_bytes` counts a shared file once per attachment."""
+
+    users: int
+    bots: int
+    guilds: int
+    channels: int
+    members: int
+    invites: int
+    bans: int
+    files: int
+    file_bytes: int
+
+
+class AccountListRow(Struct, frozen=True, gc=False):
+    """A user in a list. `disabled` is one of the states in `models.accounts`."""
+
+    id: int
+    username: str
+    bot: bool
+    disabled: int
+
+
+class OperatorListRow(Struct, frozen=True, gc=False):
+    """An operator in a list. `verified` says whether the e-mail address is confirmed."""
+
+    id: int
+    username: str
+    disabled: int
+    verified: bool
+
+
+class GuildListRow(Struct, frozen=True, gc=False):
+    """A guild in a list, with the number of its members, channels and attachments."""
+
+    id: int
+    name: str
+    owner_id: int
+    members: int
+    channels: int
+    files: int
+    file_bytes: int
+
+
+class OperatorStore(Protocol):
+    """Counts, lists and the operator log."""
+
+    async def totals(self) -> ServerTotals:
+        """Return the number of everything."""
+        ...
+
+    async def accounts_after(self, after: int, limit: int, *, bots: bool) -> list[AccountListRow]:
+        """Return up to `limit` people, or bots, with IDs above `after`, by ID."""
+        ...
+
+    async def guilds_after(self, after: int, limit: int) -> list[GuildListRow]:
+        """Return up to `limit` guilds with IDs above `after`, by ID."""
+        ...
+
+    async def operator_log(self, limit: int) -> list[OperatorLogEntry]:
+        """Return up to `limit` entries about what operators looked at, the newest first."""
+        ...
+
+    async def operator_entry(self, id: int) -> OperatorLogEntry | None:
+        """Return an entry of the operator log."""
+        ...
+
+    async def alerts(self) -> list[Alert]:
+        """Return all alerts by key, also those that were cleared."""
+        ...
+
+    async def operators(self) -> list[OperatorListRow]:
+        """Return the operators, by ID."""
+        ...
+
+
+AccountFilter = Literal["all", "operators", "disabled", "deleted"]
+"""`all` leaves deleted accounts out. `disabled` includes accounts that their people disabled."""
+
+
+class AccountSearch(Struct, frozen=True, kw_only=True):
+    """People or bots with IDs below `before`, whose username or display name contains `text`.
+
+    With `id`, only this account can be found.
+    """
+
+    text: str = ""
+    bots: bool = False
+    only: AccountFilter = "all"
+    id: int | None = None
+    before: int = MAX_ID
+
+
+class AccountSearchRow(Struct, frozen=True, gc=False):
+    """An account in the console's list. `day` is its last `Visit`, and `owner_id` that of a bot."""
+
+    id: int
+    username: str
+    global_name: str | None
+    avatar: str | None
+    disabled: int
+    operator: int
+    day: int | None
+    owner_id: int | None
+
+
+class InviteSearchRow(Struct, frozen=True, gc=False):
+    """An invite with the names of its guild and channel."""
+
+    invite: Invite
+    guild_name: str
+    channel_name: str
+
+
+class ConsoleStore(Protocol):
+    """Searches over the whole server. Imported authors are no accounts here."""
+
+    async def find_accounts(self, search: AccountSearch, limit: int) -> list[AccountSearchRow]:
+        """Return up to `limit` accounts, the newest first."""
+        ...
+
+    async def find_guilds(
+        self, text: str, skip: int, limit: int, by_size: bool
+    ) -> list[GuildListRow]:
+        """Return guilds whose name contains `text`: the newest first, or the most bytes first."""
+        ...
+
+    async def find_invites(
+        self, text: str, guild_id: int | None, skip: int, limit: int, now_ms: int
+    ) -> list[InviteSearchRow]:
+        """Return usable invites whose code or guild's name contains `text`, the newest first."""
+        ...
+
+    async def find_operator_entries(
+        self, text: str, user_id: int | None, before: int, limit: int
+    ) -> list[OperatorLogEntry]:
+        """Return entries that contain `text`, or that are by or about a user, the newest first."""
+        ...
+
+    async def operator_entries_by(self, person_id: int) -> list[OperatorLogEntry]:
+        """Return the entries of a person's calls in the console, the newest first."""
+        ...
+
+    async def console_resets(self, user_id: int, limit: int) -> list[OperatorLogEntry]:
+        """Return the entries of password links from the console for a user, the newest first."""
+        ...
+
+
+MaintenanceTaskName = Literal["doctor", "voice", "mail", "renew", "look", "upgrade", "restart"]
+
+
+class MaintenanceStore(Protocol):
+    """Reads of the directory."""
+
+    async def stored_settings(self) -> StoredSettings | None:
+        """Return the settings of the console, or None if none were ever changed."""
+        ...
+
+    async def statistics_samples(self) -> list[StatisticsSample]:
+        """Return all stored figures. They are a few hundred rows."""
+        ...
+
+
+class ServerSettings(Protocol):
+    """The settings that operators can change in the console."""
+
+    def show(self) -> SettingList:
+        """Return all of them, without their secrets."""
+        ...
+
+    async def change(self, values: Mapping[str, Any]) -> None:
+        """Store all values or none, and apply them in every process. None resets a setting.
+
+        Raises `Refused` with the reason for each invalid value.
+        """
+        ...
+
+
+class Maintenance(Protocol):
+    """The running server, in the process of its owner."""
+
+    async def state(self) -> MaintenanceState:
+        """Return the state. This asks no other server."""
+        ...
+
+    async def statistics(
+        self, step_s: int
+    ) -> tuple[StatisticsSample | None, list[StatisticsSample]]:
+        """Return the figures of now, if all workers answer, and those of the past, by time."""
+        ...
+
+    async def run(self, task: MaintenanceTaskName, address: str) -> list[TaskFinding]:
+        """Do some long work. `address` gets the test email."""
+        ...
+
+    async def recover(
+        self, form: RecoveryForm, entry: OperatorLogEntry, task: MaintenanceTask
+    ) -> list[TaskFinding]:
+        """Do a step of a restore or a rollback, which has `entry` in the operator log."""
+        ...
+
+    async def generate_backup_key(self) -> tuple[str, str]:
+        """Return a new private key for backups, and its public key. Neither is stored."""
+        ...
+
+
+class ExportFileStore(Protocol):
+    """Files by the ID of their export. All methods can raise `StorageUnavailableError`."""
+
+    async def put(self, id: int, path: str) -> None:
+        """Store a file completely, or not at all. Raises OSError."""
+        ...
+
+    async def size(self, id: int, /) -> int | None:
+        """Return the size of a file in bytes, or None if there is none."""
+        ...
+
+    def read(self, id: int, start: int, end: int, /) -> AsyncIterator[bytes]:
+        """Yield the bytes from `start` to before `end`. Raises `BlobNotFoundError`."""
+        ...
+
+    async def ids(self) -> set[int]:
+        """Return the IDs of all files."""
+        ...
+
+    async def delete(self, id: int) -> None:
+        """Delete a file, if there is one."""
+        ...

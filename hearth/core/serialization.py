@@ -1,0 +1,263 @@
+"""IDs and times in JSON, and the decoder of requests.
+
+A request is a Struct. `decode` reads it from JSON, and `decode_query` from a query, a urlencoded
+form or the fields of a multipart body. Values are read as Discord reads them: numbers and booleans
+can be strings, strings can be numbers, unknown keys are ignored, the last of several equal keys
+counts, and the length of a text is its number of code points.
+
+An invalid request is refused with 50035, which names every invalid field by path, code and message.
+If the body is no JSON, the code is 50109 (Discord reference, "Error messages").
+"""
+
+from collections.abc import Iterable, Iterator, Mapping
+from datetime import UTC, datetime, timedelta
+from functools import lru_cache, reduce
+from itertools import islice
+from operator import getitem
+from typing import Annotated, Any, TypeVar, cast, get_args
+
+import msgspec
+from msgspec import Meta, Raw, Struct
+
+from hearth.core.errors import INVALID_JSON, ApiError, invalid_form
+from hearth.core.guilds import display_names
+from hearth.core.ids import MAX_ID
+from hearth.core.json_limits import check_json_size
+from hearth.core.validation import (
+    HAS_NULL_ITEMS,
+    MAX_VISITS,
+    NOT_A_STRING,
+    FormValidator,
+    base_type,
+    clean_name,
+    error_path,
+    excerpt,
+    type_options,
+)
+from hearth.core.validation import FormProblem as FormProblem
+
+Snowflake = Annotated[int, Meta(ge=0, le=MAX_ID, extra={"form": "snowflake"})]
+"""An ID in a request."""
+
+Bits = Annotated[int, Meta(ge=0, le=MAX_ID)]
+"""Permissions or flags in a request. Replies have permissions as a decimal string."""
+
+Nonce = (
+    Annotated[str, Meta(max_length=25, extra={"form": "nonce"})]
+    | Annotated[int, Meta(ge=-(1 << 63), le=(1 << 63) - 1)]
+)
+"""The value by which a client recognises its own message."""
+
+MAX_PROBLEMS = 100
+"""Maximum problems in a reply, so that replies are not much larger than requests."""
+
+_LARGE_BYTES = 1 << 17
+"""Size above which a body is decoded without its type first, so an invalid one is read once."""
+
+F = TypeVar("F")
+
+
+def skipping_null(max_length: int) -> Meta:
+    """Limit the length of a list in which Discord allows null items. The decoder drops them."""
+    return Meta(max_length=max_length, extra={"skip_null": True})
+
+
+class Form(Struct, kw_only=True):
+    """A request with rules that its types cannot express, such as fields that need each other."""
+
+    def problems(self) -> Iterable[FormProblem]:
+        """Return what is wrong although each field has the right type."""
+        return ()
+
+
+# Replies
+
+encode = msgspec.json.Encoder().encode
+"""Return an object as JSON."""
+
+
+def to_raw_json(value: F) -> F:
+    """Return `value` as encoded JSON, to use in place of such an object."""
+    return cast("F", Raw(encode(value)))
+
+
+_MAX_TIMESTAMP_LENGTH = 100
+_EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
+_FIRST_MS, _LAST_MS = -62_135_596_800_000, 253_402_300_799_999
+"""The years 1 to 9999. An offset from UTC can lead to times that `timestamp` cannot write."""
+
+
+@lru_cache(16384)
+def _format_second(seconds: int) -> str:
+    return (_EPOCH + timedelta(seconds=seconds)).isoformat()[:19]
+
+
+def timestamp(wall_ms: int) -> str:
+    """Return epoch milliseconds as ISO 8601 with microseconds in UTC, as libraries parse it."""
+    return f"{_format_second(wall_ms // 1000)}.{wall_ms % 1000:03}000+00:00"
+
+
+def parse_timestamp(text: str) -> int | None:
+    """Return the epoch milliseconds of an ISO 8601 time, or None. The default zone is UTC."""
+    if len(text) > _MAX_TIMESTAMP_LENGTH:
+        return None
+    try:
+        moment = datetime.fromisoformat(text)
+        if moment.tzinfo is None:
+            moment = moment.replace(tzinfo=UTC)
+    except ValueError:
+        return None
+    wall_ms = (moment - _EPOCH) // timedelta(milliseconds=1)
+    return wall_ms if _FIRST_MS <= wall_ms <= _LAST_MS else None
+
+
+# Requests
+
+_decoders: dict[Any, msgspec.json.Decoder[Any]] = {}
+
+
+BYTE_ORDER_MARK = b"\xef\xbb\xbf"
+"""Some programs on Windows write these bytes in front of UTF-8."""
+
+
+def decode(form: type[F], raw: bytes) -> F:
+    """Return a request of type `form` from its JSON; raise `ApiError` with 50035 or 50109."""
+    raw = raw.removeprefix(BYTE_ORDER_MARK)
+    check_json_size(raw)
+    if len(raw) > _LARGE_BYTES:
+        return _validate(_convert(form, _decode_untyped(raw)))
+    decoder = _decoders.get(form)
+    if decoder is None:
+        decoder = _decoders[form] = msgspec.json.Decoder(form, strict=False)
+    try:
+        # msgspec skips unknown keys without decoding them, so check their UTF-8 here.
+        if not raw.isascii():
+            raw.decode()
+        value = decoder.decode(raw)
+    except msgspec.ValidationError:
+        value = _convert(form, _decode_untyped(raw))
+    except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:
+        raise ApiError(INVALID_JSON) from error
+    return _validate(value)
+
+
+@lru_cache
+def _list_fields(form: type[Struct]) -> frozenset[str]:
+    """Return the names of the fields that have several values."""
+    return frozenset(
+        field.encode_name
+        for struct, _ in type_options(form)
+        for field in msgspec.structs.fields(struct)
+        if any(base_type(option) is list for option, _ in type_options(field.type))
+    )
+
+
+def decode_query(form: type[F], fields: Mapping[str, str]) -> F:
+    """Return a request of type `form` from texts by name. Repeated names form a list."""
+    lists = _list_fields(cast("type[Struct]", form))
+    values: dict[str, Any] = {}
+    for name, text in fields.items():
+        if name in lists:
+            values.setdefault(name, []).append(text)
+        else:
+            values[name] = text
+    return _validate(_convert(form, values))
+
+
+def parse_path_id(name: str, text: str) -> int:
+    """Return the ID in the path for the parameter `name`; raise 50035 if it is invalid."""
+    if text.isascii() and text.isdecimal() and len(text) <= 20 and (value := int(text)) <= MAX_ID:
+        return value
+    found = list(FormValidator().problems(Snowflake, text, (name,)))
+    # In a body, 1e3 is a valid number. In a path, it is not.
+    coerce = ((name,), "NUMBER_TYPE_COERCE", f'Value "{excerpt(text)}" is not snowflake.')
+    raise invalid_form(*(found or [coerce]))
+
+
+def _decode_untyped(raw: bytes) -> Any:
+    try:
+        return msgspec.json.decode(raw)
+    except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:
+        raise ApiError(INVALID_JSON) from error
+
+
+def _convert(form: type[F], value: Any, *, repair: bool = True) -> F:
+    try:
+        return msgspec.convert(value, form, strict=False)
+    except msgspec.ValidationError as error:
+        found = list(islice(FormValidator(error_path(error)).problems(form, value), MAX_VISITS))
+        # The search finds the same problems as msgspec. If it ever finds none, refuse anyway.
+        found = found or [((), "MODEL_TYPE_CONVERT", excerpt(str(error)))]
+    except RecursionError as error:
+        raise ApiError(INVALID_JSON) from error
+    if repair:
+        found = [problem for problem in found if not _repair(value, problem)]
+        if not found:
+            return _convert(form, value, repair=False)
+    raise invalid_form(*found[:MAX_PROBLEMS])
+
+
+def _repair(request: Any, problem: FormProblem) -> bool:
+    """Fix a number in place of a string, or null items to skip. Return False for other problems."""
+    path, code, _ = problem
+    if code not in (NOT_A_STRING, HAS_NULL_ITEMS):
+        return False
+    try:
+        parent = reduce(getitem, path[:-1], request)
+        value = parent[path[-1]]
+    except LookupError:  # The path has only the start of a long key.
+        return False
+    if code == HAS_NULL_ITEMS:
+        parent[path[-1]] = [item for item in value if item is not None]
+    elif type(value) in (int, float):
+        parent[path[-1]] = str(value)
+    else:
+        return False
+    return True
+
+
+def _validate(value: F) -> F:
+    found = list(islice(_clean_names(value, ()), MAX_PROBLEMS))
+    if isinstance(value, Form):
+        found += islice(value.problems(), MAX_PROBLEMS - len(found))
+    if found:
+        raise invalid_form(*found)
+    return value
+
+
+def _clean_names(value: object, path: tuple[str | int, ...]) -> Iterator[FormProblem]:
+    """Clean the display names in a decoded request, and yield what is wrong with them."""
+    if isinstance(value, list):
+        for index, item in enumerate(cast("list[object]", value)):
+            yield from _clean_names(item, (*path, index))
+    elif isinstance(value, Struct):
+        for attribute, name, limits in _display_name_fields(type(value)):
+            part = getattr(value, attribute)
+            if limits is None:
+                yield from _clean_names(part, (*path, name))
+            elif isinstance(part, str):
+                cleaned = clean_name(part)
+                setattr(value, attribute, cleaned)
+                fault = display_names.name_problem(cleaned, *limits)
+                if fault is not None:
+                    yield (*path, name), *fault
+
+
+@lru_cache
+def _display_name_fields(form: type[Struct]) -> tuple[tuple[str, str, tuple[int, int] | None], ...]:
+    """Return the fields of a request that are display names, or hold Structs with some.
+
+    Each is given by attribute, name on the wire, and limits of its length; None for Structs.
+    """
+    found: list[tuple[str, str, tuple[int, int] | None]] = []
+    for field in msgspec.structs.fields(form):
+        for option, meta in type_options(field.type):
+            limits = (meta.extra or {}).get("display_name")
+            inner = (
+                get_args(option)[0] if base_type(option) is list and get_args(option) else option
+            )
+            if limits is not None:
+                found.append((field.name, field.encode_name, limits))
+            elif base_type(inner) is Struct and inner is not form and _display_name_fields(inner):
+                found.append((field.name, field.encode_name, None))
+    return tuple(found)

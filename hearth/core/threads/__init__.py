@@ -1,0 +1,1 @@
+"""Models, events and access rules for threads and forum posts."""

@@ -1,0 +1,34 @@
+"""Posts of forums in requests and replies. A post is a thread whose first message has its ID."""
+
+from collections.abc import Iterable
+
+from msgspec import UNSET, UnsetType
+
+from hearth.core.messages.models import MessageCreateForm, MessageObject
+from hearth.core.threads.forums import AppliedTags
+from hearth.core.threads.models import FoundThreadsObject, ThreadCreateBody, ThreadObject
+from hearth.core.validation import FormProblem
+
+
+class ThreadOrPostBody(ThreadCreateBody, kw_only=True):
+    """Body of create_thread. `message` and `applied_tags` are for forums and media channels."""
+
+    message: MessageCreateForm | None = None
+    applied_tags: AppliedTags | None = None
+
+    def problems(self) -> Iterable[FormProblem]:
+        """Yield what is wrong in the first message."""
+        for path, code, text in self.message.problems() if self.message else ():
+            yield ("message", *path), code, text
+
+
+class PostObject(ThreadObject, gc=False, kw_only=True):
+    """A new post with its first message."""
+
+    message: MessageObject
+
+
+class FoundPostsObject(FoundThreadsObject, gc=False, kw_only=True):
+    """A page of a search. In a forum it has the first messages, except deleted ones."""
+
+    first_messages: list[MessageObject] | UnsetType = UNSET

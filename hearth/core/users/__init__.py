@@ -1,0 +1,1 @@
+"""Models and events for users, relationships, presence and settings."""

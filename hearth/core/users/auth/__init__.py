@@ -1,0 +1,1 @@
+"""Authentication: account models, passkeys, SSO, TOTP and login throttling."""

@@ -1,0 +1,268 @@
+"""Passkeys and single sign-on. The forms of passkeys are those of discord-userdoccers."""
+
+from base64 import urlsafe_b64encode
+from typing import Annotated, Literal
+
+from msgspec import UNSET, Meta, Struct, UnsetType
+
+from hearth.core.guilds.display_names import name_limits
+from hearth.core.ids import created_ms
+from hearth.core.serialization import timestamp
+from hearth.core.users.auth.models import CurrentPassword, GlobalName
+from hearth.core.users.models import LoginObject
+from hearth.core.wire_names import wire_name
+
+Ticket = Annotated[str, Meta(max_length=4096)]
+"""A sealed text that an earlier reply gave to the client."""
+
+CredentialJson = Annotated[str, Meta(max_length=32_768)]
+"""The `PublicKeyCredential` that a browser returned, as a string of JSON."""
+
+PasskeyName = Annotated[str, name_limits(1, 32)]
+ProviderId = Annotated[str, Meta(max_length=32)]
+
+
+@wire_name("Passkey")
+class Passkey(Struct, frozen=True, gc=False, kw_only=True):
+    """The public part of a passkey. It works only while the server has the same `domain`."""
+
+    id: int
+    user_id: int
+    credential_id: bytes
+    public_key: bytes
+    sign_count: int
+    domain: str
+    name: str
+    used_at_ms: int | None = None
+
+
+@wire_name("UsedChallenge")
+class UsedChallenge(Struct, frozen=True, gc=False, kw_only=True):
+    """A challenge that a passkey has answered. It is kept until its ticket expires."""
+
+    user_id: int
+    challenge: bytes
+    expires_at_ms: int
+
+
+@wire_name("Identity")
+class SsoIdentity(Struct, frozen=True, gc=False, kw_only=True):
+    """A person's account at a provider of OpenID Connect. `issuer` has no slash at its end."""
+
+    id: int
+    user_id: int
+    issuer: str
+    subject: str
+
+
+def base64url(data: bytes) -> str:
+    """Return bytes as WebAuthn and OAuth write them."""
+    return urlsafe_b64encode(data).rstrip(b"=").decode()
+
+
+# Passkeys
+
+
+class ChallengeObject(Struct, gc=False, kw_only=True):
+    """`challenge` has the options for `navigator.credentials`, as a string of JSON."""
+
+    ticket: str
+    challenge: str
+
+
+@wire_name("PasskeyAnswer")
+class PasskeyAssertionForm(Struct, kw_only=True):
+    """The answer of a passkey, with the ticket of its challenge."""
+
+    ticket: Ticket
+    credential: CredentialJson
+
+
+class PasskeyLogin(PasskeyAssertionForm, kw_only=True):
+    """Body of login_with_passkey. `undelete` enables an account that its owner disabled."""
+
+    undelete: bool = False
+
+
+class PasskeyUse(Struct, kw_only=True):
+    """An answer on its way to the aggregate of the passkey's user."""
+
+    credential_id: bytes
+    challenge: bytes
+    answer: str
+
+
+class PasskeyCreate(Struct, kw_only=True):
+    """Body of create_passkey: `password` in the first call, the other fields in the second."""
+
+    password: CurrentPassword | UnsetType | None = UNSET
+    name: PasskeyName | UnsetType = UNSET
+    ticket: Ticket | UnsetType = UNSET
+    credential: CredentialJson | UnsetType = UNSET
+
+
+class PasskeyCreated(Struct, gc=False, kw_only=True):
+    """A challenge after the first call, and the new passkey after the second."""
+
+    ticket: str | UnsetType = UNSET
+    challenge: str | UnsetType = UNSET
+    id: str | UnsetType = UNSET
+    type: int | UnsetType = UNSET
+    name: str | UnsetType = UNSET
+
+
+class PasskeyPatch(Struct, kw_only=True):
+    """Body of update_passkey."""
+
+    name: PasskeyName
+
+
+WEBAUTHN = 1
+"""Discord's type of authenticator for passkeys."""
+
+
+class PasskeyObject(Struct, gc=False, kw_only=True):
+    """A passkey as its owner sees it. It is not `usable` if the server has left its `domain`."""
+
+    id: str
+    type: int = WEBAUTHN
+    name: str
+    cred_id: str
+    last_used: str | None
+    created_at: str
+    domain: str
+    usable: bool
+
+
+def passkey_object(passkey: Passkey, domain: str | None) -> PasskeyObject:
+    """Return a passkey as its owner sees it. `domain` is the server's present one."""
+    return PasskeyObject(
+        id=str(passkey.id),
+        name=passkey.name,
+        cred_id=base64url(passkey.credential_id),
+        last_used=None if passkey.used_at_ms is None else timestamp(passkey.used_at_ms),
+        created_at=timestamp(created_ms(passkey.id)),
+        domain=passkey.domain,
+        usable=passkey.domain == domain,
+    )
+
+
+# Single sign-on
+
+
+class SsoStart(Struct, kw_only=True):
+    """Body of start_sso_login: the ID of a provider."""
+
+    provider: ProviderId
+
+
+class MySsoStart(SsoStart, kw_only=True):
+    """Body of start_my_sso. To `link` an account, the caller gives the password."""
+
+    purpose: Literal["link", "proof"]
+    password: CurrentPassword | UnsetType | None = UNSET
+
+
+class SsoStarted(Struct, gc=False, kw_only=True):
+    """The client keeps `ticket` and opens `url`. The provider sends it back to `redirect_uri`."""
+
+    url: str
+    redirect_uri: str
+    ticket: str
+
+
+@wire_name("SsoAnswer")
+class SsoCallbackForm(Struct, kw_only=True):
+    """The kept ticket, the provider in the path of `redirect_uri`, and the query of that page."""
+
+    ticket: Ticket
+    provider: ProviderId
+    code: Annotated[str, Meta(min_length=1, max_length=8192)]
+    state: Annotated[str, Meta(max_length=128)]
+    iss: Annotated[str, Meta(max_length=512)] | UnsetType | None = UNSET
+
+
+class SsoLogin(SsoCallbackForm, kw_only=True):
+    """Body of login_with_sso. `undelete` enables an account that its owner disabled."""
+
+    undelete: bool = False
+
+
+@wire_name("NewcomerObject")
+class SsoSignupObject(Struct, gc=False, kw_only=True):
+    """A person whom the provider knows and this server does not. The names are suggestions.
+
+    `mode` says whether they can create an account: `open`, with an `invite`, or `closed`.
+    """
+
+    ticket: str
+    mode: str
+    username: str
+    global_name: str | None
+
+
+class SsoLoginObject(Struct, gc=False, kw_only=True):
+    """The reply of an ordinary `login`, or a `newcomer` if no account is linked."""
+
+    login: LoginObject | UnsetType = UNSET
+    newcomer: SsoSignupObject | UnsetType = UNSET
+
+
+class SsoRegister(Struct, kw_only=True):
+    """Body of register_with_sso: the ticket of a newcomer. `invite` is accepted at once."""
+
+    ticket: Ticket
+    username: Annotated[str, Meta(extra_json_schema={"minLength": 2, "maxLength": 32})]
+    global_name: GlobalName | UnsetType | None = UNSET
+    invite: Annotated[str, Meta(max_length=64)] | UnsetType | None = UNSET
+
+
+class IdentityObject(Struct, gc=False, kw_only=True):
+    """A linked account. `provider` is null if the server no longer has this issuer."""
+
+    id: str
+    provider: str | None
+    issuer: str
+    subject: str
+    created_at: str
+
+
+# All ways together
+
+
+class OperatorResetObject(Struct, gc=False):
+    """A password link that the operator with this username has created in the console."""
+
+    operator: str
+    created_at: str
+
+
+@wire_name("WaysInObject")
+class LoginMethodsObject(Struct, gc=False, kw_only=True):
+    """The ways in which a person can log in. `operator_resets` is absent if there are none."""
+
+    password: bool
+    passkeys: list[PasskeyObject]
+    identities: list[IdentityObject]
+    operator_resets: list[OperatorResetObject] | UnsetType = UNSET
+
+
+class ProofObject(Struct, gc=False, kw_only=True):
+    """A text that this session can send in place of the current password, for some seconds."""
+
+    proof: str
+    expires_in: int
+
+
+@wire_name("TotpQrAsked")
+class TotpQrForm(Struct, kw_only=True):
+    """Body of draw_totp_secret: a secret in Base32 that the client created."""
+
+    secret: Annotated[str, Meta(max_length=128)]
+
+
+class TotpQr(Struct, gc=False, kw_only=True):
+    """The link that sets up an authenticator, and its QR code as a data URI."""
+
+    url: str
+    image: str

@@ -1,0 +1,473 @@
+"""Accounts: login, registration, second factor, sessions and profile (discord-userdoccers)."""
+
+from collections.abc import Iterable
+from typing import Annotated, Literal
+from unicodedata import normalize
+
+from msgspec import UNSET, Meta, Struct, UnsetType
+
+from hearth.core.guilds.display_names import name_limits
+from hearth.core.guilds.members import MemberObject
+from hearth.core.notifications.email.models import EmailInput
+from hearth.core.serialization import Form, Snowflake, timestamp
+from hearth.core.users.models import LoginSettings, Token, UserObject
+from hearth.core.validation import FormProblem
+from hearth.core.wire_names import wire_name
+
+PASSWORD_LENGTH = 8, 128
+"""Minimum and maximum characters of a new password. Hashing a longer one takes too much time."""
+
+Password = Annotated[str, Meta(min_length=PASSWORD_LENGTH[0], max_length=PASSWORD_LENGTH[1])]
+"""A new password."""
+
+CurrentPassword = Annotated[str, Meta(min_length=1, max_length=1024)]
+"""The current password, as somebody types it to prove their identity, or a proof in its place."""
+
+
+def normalize_password(text: str) -> str:
+    """Return a password in one Unicode form, because keyboards write letters in several ways."""
+    return normalize("NFC", text)
+
+
+def password_problem(text: str) -> FormProblem | None:
+    """Return what is wrong with the length of a new password, or None."""
+    min_length, max_length = PASSWORD_LENGTH
+    # Normalizing takes quadratic time at worst, and joins at most four characters into one.
+    if len(text) <= 4 * max_length and min_length <= len(normalize_password(text)) <= max_length:
+        return None
+    return (
+        ("password",),
+        "BASE_TYPE_BAD_LENGTH",
+        f"Must be between {min_length} and {max_length} in length.",
+    )
+
+
+MfaCode = Annotated[str, Meta(min_length=1, max_length=32)]
+"""A code of an authenticator (6 digits), or a backup code."""
+
+GlobalName = Annotated[str, name_limits(0, 32)]
+Bio = Annotated[str, Meta(max_length=190)]
+Pronouns = Annotated[str, Meta(max_length=40)]
+Color = Annotated[int, Meta(ge=0, le=0xFFFFFF)]
+
+ACTIVE, DISABLED, SUSPENDED, DELETED = range(4)
+"""The values of `Account.disabled`: no, by the owner, by the operator, and deleted."""
+
+
+@wire_name("Account")
+class Account(Struct, frozen=True, gc=False, kw_only=True):
+    """Data of a person or bot that others do not see. Accounts without a row have the defaults."""
+
+    user_id: int
+    operator: bool = False
+    disabled: int = ACTIVE
+    locale: str = "en-US"
+    bio: str = ""
+    pronouns: str = ""
+    accent_color: int | None = None
+    claim: bytes | None = None
+    banner: str | None = None
+
+
+@wire_name("TokenUse")
+class TokenUse(Struct, frozen=True, gc=False, kw_only=True):
+    """When a token was last used, to within ten minutes."""
+
+    hash: bytes
+    used_at_ms: int
+
+
+@wire_name("SecondFactor")
+class SecondFactor(Struct, frozen=True, gc=False, kw_only=True):
+    """An authenticator (RFC 6238): its sealed secret, and the time step of the last code."""
+
+    user_id: int
+    secret: bytes
+    step: int = 0
+
+
+@wire_name("RecoveryCode")
+class RecoveryCode(Struct, frozen=True, gc=False, kw_only=True):
+    """The keyed hash of a backup code."""
+
+    user_id: int
+    hash: bytes
+
+
+@wire_name("OneTimeLink")
+class OneTimeLink(Struct, frozen=True, gc=False, kw_only=True):
+    """A link that works once: "claim" creates the owner's account, "reset" sets a password."""
+
+    hash: bytes
+    kind: str
+    user_id: int | None
+    expires_at_ms: int
+
+
+# Login and registration
+
+
+@wire_name("Register")
+class RegisterForm(Struct, kw_only=True):
+    """Body of register. `claim` is the code of a claim link; `invite` is accepted at once.
+
+    Other fields that clients send (e-mail, birthday, fingerprint, consent) are not stored. The
+    operation checks the name and the password itself, to report all invalid fields together.
+    """
+
+    username: Annotated[str, Meta(extra_json_schema={"minLength": 2, "maxLength": 32})]
+    password: Annotated[
+        str,
+        Meta(extra_json_schema={"minLength": PASSWORD_LENGTH[0], "maxLength": PASSWORD_LENGTH[1]}),
+    ]
+    global_name: GlobalName | UnsetType | None = UNSET
+    invite: Annotated[str, Meta(max_length=64)] | UnsetType | None = UNSET
+    claim: Annotated[str, Meta(max_length=128)] | UnsetType | None = UNSET
+
+
+class ProviderObject(Struct, gc=False, kw_only=True):
+    """A provider of single sign-on, and the mode of registration for its people."""
+
+    id: str
+    name: str
+    mode: str
+
+
+@wire_name("ClaimLinkQuestion")
+class ClaimLinkForm(Struct, gc=False):
+    """The code of a claim link."""
+
+    claim: Annotated[str, Meta(max_length=200)]
+
+
+@wire_name("ClaimLinkChecked")
+class ClaimLinkStatusObject(Struct, gc=False):
+    """Whether a claim link can still create an account."""
+
+    valid: bool
+
+
+@wire_name("Registration")
+class RegistrationOptionsObject(Struct, gc=False, kw_only=True):
+    """The mode of registration: `open` to everybody, with an `invite`, or `closed`.
+
+    `mail` says whether this server sends e-mail, and so can reset passwords. Passkeys work on pages
+    of `passkey_origin` only.
+    """
+
+    mode: str
+    mail: bool = False
+    passkey_origin: str | None = None
+    providers: list[ProviderObject] = []
+
+
+@wire_name("Registered")
+class NewAccountObject(Struct, gc=False, kw_only=True):
+    """The first token of a new account."""
+
+    token: str
+    show_verification_form: bool = False
+
+
+class MfaLogin(Struct, kw_only=True):
+    """Body of the second step of a login."""
+
+    ticket: Annotated[str, Meta(max_length=256)]
+    code: MfaCode
+
+
+class MfaCodeSubmission(Struct):
+    """A code on its way to the user's aggregate, and the kinds of codes that are accepted."""
+
+    code: str
+    recovery: bool = True
+    totp: bool = True
+
+
+class MfaLoginObject(Struct, gc=False, kw_only=True):
+    """The token after both steps of a login."""
+
+    user_id: str
+    token: str
+    user_settings: LoginSettings
+
+
+@wire_name("Forgot")
+class ForgotPasswordForm(Struct, kw_only=True):
+    """Body of forgot_password."""
+
+    login: Annotated[str, Meta(min_length=1, max_length=320)]
+
+
+@wire_name("Reset")
+class ResetPasswordForm(Struct, kw_only=True):
+    """Body of reset_password: `token` is the code of the link.
+
+    `code` is one of the second factor, if an earlier reply asked for it. Clients send `method` and
+    `ticket` too.
+    """
+
+    token: Annotated[str, Meta(min_length=1, max_length=128)]
+    password: Password
+    code: MfaCode | UnsetType | None = UNSET
+
+
+class ResetObject(Struct, gc=False, kw_only=True):
+    """The first token after a reset. If a second factor is needed, the reply asks for a code."""
+
+    token: str | UnsetType = UNSET
+    user_id: str | UnsetType = UNSET
+    mfa: bool | UnsetType = UNSET
+    totp: bool | UnsetType = UNSET
+    backup: bool | UnsetType = UNSET
+    sms: bool | UnsetType = UNSET
+    webauthn: UnsetType | None = UNSET
+    ticket: str | UnsetType = UNSET
+
+
+class NewPassword(Struct, kw_only=True):
+    """The hash of a new password on its way to the user's aggregate, with the link that allows
+    it.
+    """
+
+    link: bytes
+    password_hash: str
+    code: MfaCodeSubmission | None = None
+
+
+class NewLogin(Struct, kw_only=True):
+    """The hash of a new token, and the mark of the ways to log in with which it was earned."""
+
+    token: bytes
+    mark: str
+
+
+class PasswordRehash(Struct, kw_only=True):
+    """A new hash of an unchanged password, and the hash that it replaces."""
+
+    before: str
+    after: str
+
+
+@wire_name("accounts.TokenObject")
+class TokenObject(Struct, gc=False, kw_only=True):
+    """A new token that replaces the old one."""
+
+    token: str
+
+
+# Sessions
+
+
+class AuthClientInfo(Struct, gc=False, kw_only=True):
+    """The client that got a token. Its location is not looked up."""
+
+    os: str | None = None
+    platform: str | None = None
+    location: None = None
+
+
+class AuthSessionObject(Struct, gc=False, kw_only=True):
+    """One session of a person. `id_hash` reveals nothing about its token."""
+
+    id_hash: str
+    approx_last_used_time: str
+    client_info: AuthClientInfo
+
+
+class AuthSessionsObject(Struct, gc=False, kw_only=True):
+    """A person's sessions, most recently used first."""
+
+    user_sessions: list[AuthSessionObject]
+
+
+class AuthSessionsLogout(Struct, kw_only=True):
+    """Body of logout_auth_sessions."""
+
+    session_id_hashes: Annotated[
+        list[Annotated[str, Meta(max_length=64)]], Meta(min_length=1, max_length=64)
+    ]
+    password: CurrentPassword | UnsetType | None = UNSET
+
+
+@wire_name("EndedSessionQuestion")
+class SessionStatusForm(Struct, kw_only=True):
+    """Body of check_ended_session."""
+
+    token: Annotated[str, Meta(max_length=200)]
+
+
+@wire_name("EndedSession")
+class SessionStatusObject(Struct, gc=False):
+    """Whether a person or the operator ended a session. False if the server does not know it."""
+
+    ended: bool
+
+
+def auth_session_object(token: Token, id_hash: str, used_at_ms: int) -> AuthSessionObject:
+    """Return a token as its owner sees it."""
+    return AuthSessionObject(
+        id_hash=id_hash,
+        approx_last_used_time=timestamp(used_at_ms),
+        client_info=AuthClientInfo(os=token.os, platform=token.platform),
+    )
+
+
+# The second factor
+
+
+class TotpEnable(Struct, kw_only=True):
+    """Body of enable_totp: a secret in Base32 that the client created, and a code for it."""
+
+    password: CurrentPassword
+    secret: Annotated[str, Meta(max_length=128)] | UnsetType | None = UNSET
+    code: MfaCode | UnsetType | None = UNSET
+
+
+class BackupCodeObject(Struct, gc=False, kw_only=True):
+    """A backup code. It is shown only when it is created."""
+
+    user_id: str
+    code: str
+    consumed: bool = False
+
+
+class TotpEnabled(Struct, gc=False, kw_only=True):
+    """The new token, and the backup codes."""
+
+    token: str
+    backup_codes: list[BackupCodeObject]
+
+
+class TotpDisable(Struct, kw_only=True):
+    """Body of disable_totp: a code of the authenticator, or a backup code."""
+
+    code: MfaCode
+
+
+@wire_name("BackupCodesAsked")
+class BackupCodesForm(Struct, kw_only=True):
+    """Body of regenerate_backup_codes. Only hashes are stored, so the old codes cannot be shown.
+
+    Clients also send data for e-mails, which Hearth does not send.
+    """
+
+    password: CurrentPassword
+    regenerate: bool = True
+
+
+class BackupCodes(Struct, gc=False, kw_only=True):
+    """The new backup codes. The old ones are invalid."""
+
+    backup_codes: list[BackupCodeObject]
+
+
+class MfaLevelPut(Struct, kw_only=True):
+    """Body of set_guild_mfa_level: 1 means that moderators need a second factor."""
+
+    level: Literal[0, 1]
+
+
+class MfaLevelObject(Struct, gc=False, kw_only=True):
+    """Whether moderators need a second factor."""
+
+    level: int
+
+
+# The user's own account
+
+
+class MyUserPatch(Form, kw_only=True):
+    """Body of update_my_user. Bots change names only.
+
+    A new username, password or e-mail address needs `password`.
+    """
+
+    username: Annotated[str, Meta(min_length=1, max_length=64)] | UnsetType = UNSET
+    global_name: GlobalName | UnsetType | None = UNSET
+    bio: Bio | UnsetType | None = UNSET
+    pronouns: Pronouns | UnsetType | None = UNSET
+    accent_color: Color | UnsetType | None = UNSET
+    password: CurrentPassword | UnsetType | None = UNSET
+    new_password: Password | UnsetType | None = UNSET
+    avatar: str | UnsetType | None = UNSET
+    banner: str | UnsetType | None = UNSET
+    email: EmailInput | UnsetType | None = UNSET
+
+    def problems(self) -> Iterable[FormProblem]:
+        """Require the old password for a new one."""
+        if self.new_password and not self.password:
+            yield ("password",), "BASE_TYPE_REQUIRED", "This field is required"
+
+
+class MyProfilePatch(Struct, kw_only=True):
+    """Body of update_my_profile."""
+
+    bio: Bio | UnsetType | None = UNSET
+    pronouns: Pronouns | UnsetType | None = UNSET
+    accent_color: Color | UnsetType | None = UNSET
+    banner: str | UnsetType | None = UNSET
+
+
+@wire_name("PasswordGiven")
+class PasswordForm(Struct, kw_only=True):
+    """The current password, as a proof of identity."""
+
+    password: CurrentPassword
+
+
+class ProfileQuery(Struct, kw_only=True):
+    """Query of get_user_profile."""
+
+    with_mutual_guilds: bool = True
+    with_mutual_friends: bool = False
+    with_mutual_friends_count: bool = False
+    guild_id: Snowflake | UnsetType = UNSET
+
+
+class ProfileUserObject(UserObject, gc=False, kw_only=True):
+    """A user with the public part of the profile."""
+
+    bio: str = ""
+    banner: str | None = None
+    accent_color: int | None = None
+
+
+class ProfileMetadata(Struct, gc=False, kw_only=True):
+    """The profile that a user wrote. A guild can have another bio."""
+
+    bio: str = ""
+    pronouns: str = ""
+    accent_color: int | None = None
+    banner: str | None = None
+    theme_colors: None = None
+    emoji: None = None
+    popout_animation_particle_type: None = None
+    profile_effect: None = None
+    guild_id: str | UnsetType = UNSET
+
+
+class MutualGuild(Struct, gc=False, kw_only=True):
+    """A guild that both users are in, and the other user's nickname there."""
+
+    id: str
+    nick: str | None
+
+
+class ProfileObject(Struct, gc=False, kw_only=True):
+    """A user's profile, for friends and for people who share a guild or a DM."""
+
+    user: ProfileUserObject
+    user_profile: ProfileMetadata
+    badges: tuple[()] = ()
+    guild_badges: tuple[()] = ()
+    connected_accounts: tuple[()] = ()
+    premium_type: None = None
+    premium_since: None = None
+    premium_guild_since: None = None
+    legacy_username: None = None
+    mutual_guilds: list[MutualGuild] | UnsetType = UNSET
+    mutual_friends: list[UserObject] | UnsetType = UNSET
+    mutual_friends_count: int | UnsetType = UNSET
+    guild_member: MemberObject | UnsetType = UNSET
+    guild_member_profile: ProfileMetadata | UnsetType = UNSET

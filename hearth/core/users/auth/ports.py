@@ -1,0 +1,166 @@
+"""Reads of accounts: a part of the `MetadataStore` port."""
+
+from collections.abc import Iterable
+from typing import Protocol
+
+from msgspec import Struct
+
+from hearth.core.operator.exports import Harvest
+from hearth.core.retry import FailureKind
+from hearth.core.users.auth.login_methods import Passkey, SsoIdentity, UsedChallenge
+from hearth.core.users.auth.models import Account, OneTimeLink, RecoveryCode, SecondFactor
+from hearth.core.users.models import Application, Credential, Token, User
+
+
+class AccountStore(Protocol):
+    """How people and bots log in, and what belongs to an account alone."""
+
+    async def credential(self, user_id: int) -> Credential | None:
+        """Return a person's password hash."""
+        ...
+
+    async def token(self, hash: bytes) -> Token | None:
+        """Return the token whose SHA-256 is `hash`."""
+        ...
+
+    async def token_hashes(self, user_ids: Iterable[int]) -> set[bytes]:
+        """Return the hashes of all tokens of these users."""
+        ...
+
+    async def user_tokens(self, user_id: int) -> list[Token]:
+        """Return every token of a user, the oldest first."""
+        ...
+
+    async def account(self, user_id: int) -> Account | None:
+        """Return a user's private account data. None means the defaults."""
+        ...
+
+    async def deleted_user_ids(self, user_ids: Iterable[int]) -> set[int]:
+        """Return those of these users whose accounts are deleted."""
+        ...
+
+    async def second_factor(self, user_id: int) -> SecondFactor | None:
+        """Return a person's authenticator."""
+        ...
+
+    async def recovery_codes(self, user_id: int) -> list[RecoveryCode]:
+        """Return a person's unused recovery codes."""
+        ...
+
+    async def one_time_link(self, hash: bytes) -> OneTimeLink | None:
+        """Return the single-use link whose SHA-256 is `hash`, also if it has expired."""
+        ...
+
+    async def one_time_links(self, kind: str) -> list[OneTimeLink]:
+        """Return every single-use link of a kind, expired ones included, by expiry."""
+        ...
+
+    async def token_uses(self, user_id: int) -> dict[bytes, int]:
+        """Return when each of a user's tokens was last used: epoch milliseconds by hash."""
+        ...
+
+    async def pending_deletions(self) -> list[int]:
+        """Return the IDs of users whose deletion has begun but not ended, bots first."""
+        ...
+
+    async def harvest(self, user_id: int) -> Harvest | None:
+        """Return the last data export that a user requested."""
+        ...
+
+    async def harvests(self) -> list[Harvest]:
+        """Return the last data export of every user, the oldest first."""
+        ...
+
+    async def guilds_owned_by(self, user_id: int) -> list[int]:
+        """Return the IDs of the guilds that a user owns, ascending."""
+        ...
+
+    async def owned_applications(self, owner_id: int) -> list[Application]:
+        """Return the applications that a user owns, by ID."""
+        ...
+
+    async def has_accounts(self) -> bool:
+        """Return whether anyone can log in."""
+        ...
+
+    async def user_by_skeleton(self, skeleton: str) -> User | None:
+        """Return the user whose name looks like this one (`core.names`)."""
+        ...
+
+    async def bot_application(self, bot_id: int) -> Application | None:
+        """Return a bot user's application."""
+        ...
+
+
+class LoginMethodStore(Protocol):
+    """The ways to log in without a password."""
+
+    async def passkey(self, credential_id: bytes) -> Passkey | None:
+        """Return the passkey with the ID that its authenticator gave it."""
+        ...
+
+    async def passkeys(self, user_id: int) -> list[Passkey]:
+        """Return a person's passkeys, the oldest first."""
+        ...
+
+    async def used_challenges(self, user_id: int) -> list[UsedChallenge]:
+        """Return the challenges that a person's passkeys have answered, expired ones included."""
+        ...
+
+    async def identity(self, issuer: str, subject: str) -> SsoIdentity | None:
+        """Return the link of an account at a provider."""
+        ...
+
+    async def identities(self, user_id: int) -> list[SsoIdentity]:
+        """Return a person's accounts at providers, the oldest link first."""
+        ...
+
+
+class SsoProviderError(Exception):
+    """A provider gave no answer that can be used. The text says why, and has no secrets."""
+
+    def __init__(self, text: str, failure: FailureKind = FailureKind.OPERATOR) -> None:
+        super().__init__(text)
+        self.failure = failure
+
+
+class SsoAuthRequest(Struct, frozen=True, gc=False, kw_only=True):
+    """The values of one visit to a provider.
+
+    With `max_age_s`, the person must have logged in there at most so long before `began_s`.
+    """
+
+    redirect_uri: str
+    state: str
+    nonce: str
+    verifier: str
+    began_s: int
+    max_age_s: int | None = None
+
+
+class SsoProfile(Struct, frozen=True, gc=False, kw_only=True):
+    """A person for whom a provider vouches. Only `subject` identifies them."""
+
+    subject: str
+    username: str = ""
+    name: str = ""
+
+
+class SsoProvider(Protocol):
+    """A provider of OpenID Connect."""
+
+    name: str
+    issuer: str
+    """Without a slash at its end."""
+    new_accounts: str | None
+    """The mode of registration for its people. None means the server's."""
+    problem: str | None
+    """Why logins fail, if the operator must know. The next successful login clears it."""
+
+    async def login_url(self, visit: SsoAuthRequest) -> str:
+        """Return the address where a visit begins. Raises `SsoProviderError`."""
+        ...
+
+    async def exchange_code(self, visit: SsoAuthRequest, code: str) -> SsoProfile:
+        """Return the person who came back from a visit with `code`. Raises `SsoProviderError`."""
+        ...

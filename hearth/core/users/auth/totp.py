@@ -1,0 +1,46 @@
+"""One-time codes of authenticator apps (RFC 6238 and 4226; six digits, SHA-1, 30 seconds).
+
+These are the defaults of every authenticator app.
+"""
+
+import base64
+import binascii
+import hashlib
+import hmac
+
+PERIOD_S = 30
+DIGITS = 6
+MIN_SECRET_BYTES, MAX_SECRET_BYTES = 10, 64
+
+
+def parse_secret(text: str) -> bytes | None:
+    """Return the secret in Base32 text, or None if the text is invalid."""
+    bare = "".join(text.split()).replace("-", "").rstrip("=").upper()
+    try:
+        secret = base64.b32decode(bare + "=" * (-len(bare) % 8))
+    except (binascii.Error, ValueError):
+        return None
+    return secret if MIN_SECRET_BYTES <= len(secret) <= MAX_SECRET_BYTES else None
+
+
+def code_at(secret: bytes, step: int, digits: int = DIGITS) -> str:
+    """Return the code of a time step (RFC 4226, 5.3)."""
+    digest = hmac.digest(secret, step.to_bytes(8, "big"), hashlib.sha1)
+    offset = digest[-1] & 0x0F
+    number = int.from_bytes(digest[offset : offset + 4], "big") & 0x7FFFFFFF
+    return str(number % 10**digits).zfill(digits)
+
+
+def verify_code(secret: bytes, code: str, wall: float, after: int = 0) -> int | None:
+    """Return the time step of a code, or None. Only steps after `after`, close to now, are valid.
+
+    Store the step as the next `after`, so that no code works twice. `wall` is epoch seconds.
+    """
+    now = int(wall) // PERIOD_S
+    found: int | None = None
+    for step in (now - 1, now, now + 1):
+        # Compare every code, so that the time taken reveals nothing.
+        same = hmac.compare_digest(code_at(secret, step).encode(), code.encode())
+        if same and step > after:
+            found = step
+    return found

@@ -1,0 +1,287 @@
+"""Events of a user's own account."""
+
+from typing import Any, ClassVar
+
+from msgspec import UNSET, Raw
+
+from hearth.core.events.base import (
+    USERS_ONLY_INTENT,
+    AudienceKind,
+    Event,
+    EventContext,
+    Intent,
+    event,
+    guild_id_field,
+    guild_id_of,
+)
+from hearth.core.guilds.members import Member, member_object
+from hearth.core.serialization import timestamp
+from hearth.core.users.models import PrivateUserObject
+from hearth.core.users.presence import (
+    NO_ACTIVITIES,
+    Presence,
+    SessionObject,
+    SharedPresence,
+    presence_object,
+)
+from hearth.core.users.relationships import RelationshipObject
+from hearth.core.users.settings import NotificationSettingsObject
+from hearth.core.wire_names import wire_name
+
+
+@event("USER_UPDATE", to="user")
+@wire_name("UserUpdate")
+class UserUpdate(Event):
+    """The user's own account changed. `d` is the whole account."""
+
+    user: int
+    shown: PrivateUserObject
+
+    @property
+    def user_id(self) -> int:
+        return self.user
+
+    def data(self, context: EventContext) -> Any:
+        return self.shown
+
+
+@event("AUTH_SESSION_CHANGE", intent=USERS_ONLY_INTENT, to="user")
+@wire_name("AuthSessionChange")
+class AuthSessionChange(Event):
+    """The session's token was replaced by a new one."""
+
+    user: int
+    before: bytes
+    after: bytes
+    id_hash: str
+
+    @property
+    def user_id(self) -> int:
+        return self.user
+
+    def data(self, context: EventContext) -> Any:
+        return {"auth_session_id_hash": self.id_hash}
+
+
+@event("PRESENCE_UPDATE", intent=Intent.GUILD_PRESENCES, small=True, followed=True, to_others=True)
+@wire_name("PresenceUpdate")
+class PresenceUpdate(Event):
+    """A member's status or activities changed."""
+
+    id: int
+    presence: Presence | None
+
+    @property
+    def user_id(self) -> int:
+        return self.id
+
+    def data(self, context: EventContext) -> Any:
+        return presence_object(self.id, self.presence, guild_id_of(context))
+
+
+@event("TYPING_START", intent=Intent.GUILD_MESSAGE_TYPING, to="messages", small=True, followed=True)
+@wire_name("TypingStart")
+class TypingStart(Event):
+    """A member is typing. Show this for ten seconds."""
+
+    channel: int
+    member: Member
+    timestamp_s: int
+
+    @property
+    def channel_id(self) -> int:
+        return self.channel
+
+    @property
+    def user_id(self) -> int:
+        return self.member.user_id
+
+    def data(self, context: EventContext) -> Any:
+        where = guild_id_field(context)
+        d: dict[str, Any] = {
+            "channel_id": str(self.channel),
+            **where,
+            "user_id": str(self.member.user_id),
+            "timestamp": self.timestamp_s,
+        }
+        if where:
+            d["member"] = member_object(self.member, context.user(self.member.user_id))
+        return d
+
+
+# Events of a person's friends, notes, settings and sessions (discord-userdoccers, "Gateway
+# events").
+#
+# All sessions of the person get them.
+
+
+class UserEvent(Event):
+    """An event for one person."""
+
+    user: int
+
+    @property
+    def user_id(self) -> int:
+        return self.user
+
+
+@event("RELATIONSHIP_ADD", intent=USERS_ONLY_INTENT, to="user")
+@wire_name("RelationshipAdd")
+class RelationshipAdd(UserEvent):
+    """A user became a friend, sent or got a friend request, or was blocked."""
+
+    relationship: RelationshipObject
+    should_notify: bool = False
+
+    def data(self, context: EventContext) -> Any:
+        rendered = self.relationship
+        d: dict[str, Any] = {
+            "id": rendered.id,
+            "type": rendered.type,
+            "nickname": rendered.nickname,
+            "since": rendered.since,
+            "user_ignored": False,
+        }
+        if rendered.user is not UNSET:
+            d["user"] = rendered.user
+        if self.should_notify:
+            d["should_notify"] = True
+        return d
+
+
+@event("RELATIONSHIP_UPDATE", intent=USERS_ONLY_INTENT, to="user")
+@wire_name("RelationshipUpdate")
+class RelationshipUpdate(RelationshipAdd):
+    """A friend's nickname changed."""
+
+
+@event("RELATIONSHIP_REMOVE", intent=USERS_ONLY_INTENT, to="user")
+@wire_name("RelationshipRemove")
+class RelationshipRemove(UserEvent):
+    """A user is no longer a friend or blocked, or a friend request was withdrawn."""
+
+    other: int
+    type: int
+    nickname: str | None = None
+
+    def data(self, context: EventContext) -> Any:
+        return {"id": str(self.other), "type": self.type, "nickname": self.nickname}
+
+
+@wire_name("FriendPresence")
+class FriendPresence(UserEvent):
+    """The presence of a friend, or of the other user of an open DM. Its name is PRESENCE_UPDATE."""
+
+    name: ClassVar[str] = "PRESENCE_UPDATE"
+    intent: ClassVar[int] = USERS_ONLY_INTENT
+    to: ClassVar[AudienceKind] = "user"
+
+    id: int
+    presence: Presence | None
+
+    def data(self, context: EventContext) -> Any:
+        return friend_presence(self.id, self.presence)
+
+
+def friend_presence(user_id: int, presence: Presence | SharedPresence | None) -> dict[str, Any]:
+    """Return a presence as friends get it, without a guild."""
+    return {
+        "user": {"id": str(user_id)},
+        "status": "offline" if presence is None else presence.status,
+        "activities": Raw(NO_ACTIVITIES if presence is None else presence.activities),
+        "client_status": {} if presence is None else presence.clients,
+    }
+
+
+@event("USER_NOTE_UPDATE", intent=USERS_ONLY_INTENT, to="user")
+@wire_name("UserNoteUpdate")
+class UserNoteUpdate(UserEvent):
+    """A note about a user changed. An empty note was deleted."""
+
+    other: int
+    note: str
+
+    def data(self, context: EventContext) -> Any:
+        return {"id": str(self.other), "note": self.note}
+
+
+@event("USER_GIFS_UPDATE", intent=USERS_ONLY_INTENT, to="user")
+@wire_name("UserGifsUpdate")
+class UserGifsUpdate(UserEvent):
+    """The user's favorite or recent GIFs changed. Clients fetch them again."""
+
+    def data(self, context: EventContext) -> Any:
+        return {}
+
+
+@event("USER_SETTINGS_UPDATE", intent=USERS_ONLY_INTENT, to="user")
+@wire_name("UserSettingsUpdate")
+class UserSettingsUpdate(UserEvent):
+    """Settings that clients share changed. `d` has the changed settings."""
+
+    changed: dict[str, Any]
+
+    def data(self, context: EventContext) -> Any:
+        return self.changed
+
+
+@event("USER_SETTINGS_PROTO_UPDATE", intent=USERS_ONLY_INTENT, to="user")
+@wire_name("UserSettingsProtoUpdate")
+class UserSettingsProtoUpdate(UserEvent):
+    """Settings in the form of protocol buffers changed. `d` has all settings of their type."""
+
+    kind: int
+    proto: str
+
+    def data(self, context: EventContext) -> Any:
+        return {"settings": {"type": self.kind, "proto": self.proto}, "partial": False}
+
+
+@event("USER_GUILD_SETTINGS_UPDATE", intent=USERS_ONLY_INTENT, to="user")
+@wire_name("UserGuildSettingsUpdate")
+class UserGuildSettingsUpdate(UserEvent):
+    """The notification settings of a guild or of private channels changed."""
+
+    settings: NotificationSettingsObject
+
+    def data(self, context: EventContext) -> Any:
+        return self.settings
+
+
+@event("CHANNEL_PINS_ACK", intent=USERS_ONLY_INTENT, to="user")
+@wire_name("ChannelPinsAck")
+class ChannelPinsAck(UserEvent):
+    """The user has seen all pins of a channel."""
+
+    channel: int
+    at_ms: int
+    version: int
+
+    def data(self, context: EventContext) -> Any:
+        return {
+            "channel_id": str(self.channel),
+            "timestamp": timestamp(self.at_ms),
+            "version": self.version,
+        }
+
+
+@event("RECENT_MENTION_DELETE", intent=USERS_ONLY_INTENT, to="user")
+@wire_name("RecentMentionDelete")
+class RecentMentionDelete(UserEvent):
+    """The user removed a message from the list of recent mentions."""
+
+    message_id: int
+
+    def data(self, context: EventContext) -> Any:
+        return {"message_id": str(self.message_id)}
+
+
+@event("SESSIONS_REPLACE", intent=USERS_ONLY_INTENT, to="user")
+@wire_name("SessionsReplace")
+class SessionsReplace(UserEvent):
+    """The user's sessions or their presences changed. `d` lists all sessions."""
+
+    sessions: list[SessionObject]
+
+    def data(self, context: EventContext) -> Any:
+        return self.sessions

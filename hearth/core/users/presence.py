@@ -1,0 +1,287 @@
+"""Presence: a user's status and activities, merged over the user's sessions."""
+
+from collections.abc import Iterable
+from functools import lru_cache
+from sys import intern
+from typing import Annotated, Any, Literal, cast, get_args
+
+import msgspec
+from msgspec import Meta, Raw, Struct
+
+from hearth.core.wire_names import wire_name
+
+
+@wire_name("Presence")
+class Presence(Struct, frozen=True, gc=False, kw_only=True):
+    """The presence of an online user as others see it (Discord reference, "Presence update").
+
+    `status` is online, idle or dnd. Offline and invisible users have no `Presence`.
+    `activities` is the JSON of the merged list. `clients` maps desktop, mobile or web to a status.
+    """
+
+    user_id: int
+    status: str
+    activities: bytes
+    clients: dict[str, str]
+
+
+class SharedPresence(Struct, frozen=True, gc=False):
+    """A `Presence` without its user, as guilds keep it. Many users share one object."""
+
+    status: str
+    activities: bytes
+    clients: dict[str, str]
+
+    def for_user(self, user_id: int) -> Presence:
+        """Return the presence of a user who shows this."""
+        return Presence(
+            user_id=user_id, status=self.status, activities=self.activities, clients=self.clients
+        )
+
+
+class PresenceUserObject(Struct, gc=False):
+    """The user of a presence, with the ID only."""
+
+    id: str
+
+
+class PresenceObject(Struct, gc=False, kw_only=True):
+    """A member's status and activities."""
+
+    user: PresenceUserObject
+    guild_id: str
+    status: str
+    activities: Raw
+    client_status: dict[str, str]
+
+
+def presence_object(
+    user_id: int, presence: Presence | SharedPresence | None, guild_id: int
+) -> PresenceObject:
+    """Return a member's presence as JSON; None means offline."""
+    return PresenceObject(
+        user=PresenceUserObject(str(user_id)),
+        guild_id=str(guild_id),
+        status="offline" if presence is None else presence.status,
+        activities=Raw(b"[]" if presence is None else presence.activities),
+        client_status={} if presence is None else presence.clients,
+    )
+
+
+Status = Literal["online", "dnd", "idle", "invisible", "offline"]
+
+MAX_ACTIVITIES = 10
+"""Maximum activities of one session."""
+
+MAX_ACTIVITIES_BYTES = 4096
+"""Maximum size of a session's activities as JSON: every member of its guilds receives them."""
+
+MAX_DEPTH = 8
+"""Maximum nesting of an activity. Discord's own activities need 3 levels."""
+
+
+class PresencePut(Struct, kw_only=True):
+    """The presence that one session set by opcode 3 or IDENTIFY ("Update presence").
+
+    Read client input with `parse_presence`, which never refuses a presence.
+    """
+
+    status: Status = "online"
+    since: int | None = None
+    activities: Annotated[list[dict[str, Any]], Meta(max_length=MAX_ACTIVITIES)] | None = None
+    game: dict[str, Any] | None = None
+    """The only activity, in sessions saved by older versions. New ones use `activities`."""
+    afk: bool = False
+
+    @property
+    def all_activities(self) -> list[dict[str, Any]]:
+        """The session's activities."""
+        return self.activities or ([self.game] if self.game else [])
+
+    @property
+    def is_visible(self) -> bool:
+        """Whether others see the session as online."""
+        return self.status in _STATUS_PRIORITY
+
+
+def parse_presence(payload: Any) -> PresencePut | None:
+    """Return the presence in a client's decoded JSON, or None if `payload` is no object.
+
+    An invalid field gets its default value. Libraries send such fields without a setting of
+    their user, so a wrong presence must never end a connection.
+    """
+    if not isinstance(payload, dict):
+        return None
+    fields = cast("dict[str, Any]", payload)
+    status: Any = fields.get("status")
+    since: Any = fields.get("since")
+    # Before API v8 a single activity was named `game`. Several libraries still send it.
+    activities = _parse_activities(fields.get("activities")) or _parse_activities(
+        [fields.get("game")]
+    )
+    return PresencePut(
+        status=status if status in get_args(Status) else "online",
+        since=since if type(since) is int and _is_storable(since) else None,
+        activities=activities or None,
+        afk=fields.get("afk") in (True, "true"),
+    )
+
+
+def _parse_activities(payload: Any) -> list[dict[str, Any]]:
+    """Return the valid activities of a list, or none if they are too large together."""
+    if not isinstance(payload, list):
+        return []
+    found = [activity for activity in cast("list[Any]", payload) if _is_activity(activity)][
+        :MAX_ACTIVITIES
+    ]
+    return found if len(msgspec.json.encode(found)) <= MAX_ACTIVITIES_BYTES else []
+
+
+def _is_activity(value: Any) -> bool:
+    """Whether `value` is an activity. Libraries send null or an empty name if there is none."""
+    if not isinstance(value, dict) or not value:
+        return False
+    return cast("dict[str, Any]", value).get("name", True) not in (None, "") and _is_storable(value)
+
+
+def _is_storable(value: Any, depth: int = MAX_DEPTH) -> bool:
+    """Whether JSON has no deep nesting and no integer above 64 bits, so that it can be saved."""
+    if isinstance(value, dict | list):
+        inner = cast("dict[str, Any] | list[Any]", value)
+        items = inner.values() if isinstance(inner, dict) else inner
+        return depth > 0 and all(_is_storable(item, depth - 1) for item in items)
+    return not isinstance(value, int) or -(1 << 63) <= value < 1 << 63
+
+
+_STATUS_PRIORITY = {"online": 0, "idle": 1, "dnd": 2}
+"""The lowest number among a user's sessions is shown, but any session with dnd overrides it."""
+
+
+class ClientPresence(Struct, frozen=True, gc=False):
+    """The presence of one session. `client` is desktop, mobile or web."""
+
+    session_id: str
+    client: str
+    put: PresencePut
+
+
+class SessionPresence(Struct, frozen=True, gc=False, array_like=True):
+    """The new presence of a session, on its way to the owner. No `put` means its end."""
+
+    user_id: int
+    session_id: str
+    client: str
+    put: PresencePut | None
+    quiet: bool = False
+    """Whether nobody is told, because the presence is the same as before a restart."""
+    was_seen: bool = False
+    """Whether others may have seen the session so far. A new owner does not know that."""
+
+
+class SessionPresences(Struct):
+    """Presences of several sessions, in the order of their changes."""
+
+    sessions: list[SessionPresence]
+
+
+class PresenceChange(Struct, frozen=True, gc=False):
+    """A user's presence on its way to guilds and friends; None means offline or invisible."""
+
+    user_id: int
+    presence: Presence | None
+    quiet: bool = False
+    gone: bool = False
+    """Whether the user has no session left."""
+    for_friends: bool = False
+    was_seen: bool = False
+    """Whether clients may know a presence from a former owner, which this change ends."""
+    only_in: int = 0
+    """The guild that gets the presence, or 0 for all guilds of the user."""
+
+
+class ClientInfo(Struct, gc=False, kw_only=True):
+    """The client of a session: desktop, mobile or web."""
+
+    client: str
+    os: str = "unknown"
+    version: int = 0
+
+
+class SessionObject(Struct, gc=False, kw_only=True):
+    """One session of a person, as shown to all sessions of this person."""
+
+    session_id: str
+    status: str
+    activities: list[dict[str, Any]]
+    client_info: ClientInfo
+
+
+def session_object(session: ClientPresence) -> SessionObject:
+    """Return one session as shown to all sessions of its user."""
+    put = session.put
+    return SessionObject(
+        session_id=session.session_id,
+        status="invisible" if put.status == "offline" else put.status,
+        activities=put.all_activities,
+        client_info=ClientInfo(client=session.client),
+    )
+
+
+MAX_PRESENCE_BATCH = 128
+"""Maximum changes of presences in one call or commit."""
+
+
+def merge_presences(user_id: int, sessions: Iterable[ClientPresence]) -> Presence | None:
+    """Merge the presences of a user's sessions into one; None means offline."""
+    visible = [session for session in sessions if session.put.status in _STATUS_PRIORITY]
+    if not visible:
+        return None
+    activities: list[dict[str, Any]] = []
+    clients: dict[str, str] = {}
+    for session in visible:
+        put = session.put
+        if _STATUS_PRIORITY[put.status] <= _STATUS_PRIORITY.get(
+            clients.get(session.client, "dnd"), 2
+        ):
+            clients[session.client] = put.status
+        for activity in put.all_activities:
+            if activity not in activities:
+                activities.append(activity)
+    statuses = {session.put.status for session in visible}
+    status = "dnd" if "dnd" in statuses else min(statuses, key=_STATUS_PRIORITY.__getitem__)
+    return Presence(
+        user_id=user_id,
+        status=status,
+        activities=msgspec.json.encode(activities) if activities else NO_ACTIVITIES,
+        clients=_interned_clients(*next(iter(clients.items()))) if len(clients) == 1 else clients,
+    )
+
+
+NO_ACTIVITIES = b"[]"
+
+
+def intern_presence(presence: Presence | SharedPresence) -> SharedPresence:
+    """Return what a presence shows. An object for each user would take up to 500 bytes."""
+    status, activities, clients = presence.status, presence.activities, presence.clients
+    if len(clients) != 1:
+        return SharedPresence(intern(status), activities, clients)
+    ((client, client_status),) = clients.items()
+    if activities == NO_ACTIVITIES:
+        return _interned_presence(status, client, client_status)
+    return SharedPresence(intern(status), activities, _interned_clients(client, client_status))
+
+
+def clear_interned_presences() -> None:
+    """Let `intern_presence` return none of the objects that it has returned so far."""
+    _interned_presence.cache_clear()
+
+
+@lru_cache
+def _interned_presence(status: str, client: str, client_status: str) -> SharedPresence:
+    return SharedPresence(status, NO_ACTIVITIES, _interned_clients(client, client_status))
+
+
+@lru_cache
+def _interned_clients(client: str, status: str) -> dict[str, str]:
+    """Return a shared dict, to save memory. Never change it."""
+    return {client: status}

@@ -1,0 +1,1 @@
+"""Voice states, calls, stages and the soundboard: models, events and permissions."""

@@ -1,0 +1,98 @@
+"""Fits texts and addresses from other services into the limits of a message.
+
+These senders do not know the limits and do not try again, so a shortened message beats a refusal.
+"""
+
+from collections.abc import Iterable
+
+from hearth.core.messages.embeds import (
+    LINK_SCHEMES,
+    MAX_AUTHOR_LENGTH,
+    MAX_DESCRIPTION_LENGTH,
+    MAX_EMBED_CHARACTERS,
+    MAX_EMBEDS,
+    MAX_FIELD_NAME_LENGTH,
+    MAX_FIELD_VALUE_LENGTH,
+    MAX_FOOTER_LENGTH,
+    MAX_TITLE_LENGTH,
+    Embed,
+    EmbedAuthor,
+    EmbedField,
+    EmbedFooter,
+    EmbedMedia,
+    url_problem,
+)
+from hearth.core.text.unicode import ellipsize
+
+MAX_URL_LENGTH = 2048
+"""Maximum characters of an address."""
+
+MAX_FIELDS = 25
+"""Maximum fields of an embed."""
+
+
+def shorten(text: str | None, limit: int) -> str:
+    """Return a text without outer white space; a longer one than `limit` ends with an ellipsis."""
+    return ellipsize((text or "").strip(), limit)
+
+
+def valid_url(url: str | None) -> str | None:
+    """Return `url` if a message can link to it."""
+    return (
+        url if url and len(url) <= MAX_URL_LENGTH and not url_problem(url, LINK_SCHEMES) else None
+    )
+
+
+def truncate_embeds(embeds: Iterable[Embed]) -> list[Embed]:
+    """Return embeds within all limits, without invalid addresses and without empty embeds."""
+    budget = _EmbedBudget()
+    results: list[Embed] = []
+    for embed in embeds:
+        truncated = budget.truncate(embed)
+        texts = (
+            truncated.title,
+            truncated.description,
+            truncated.author,
+            truncated.footer,
+            truncated.fields,
+        )
+        if any(texts) or truncated.image or truncated.thumbnail:
+            results.append(truncated)
+        if len(results) == MAX_EMBEDS:
+            break
+    return results
+
+
+class _EmbedBudget:
+    """The characters that the embeds of one message have left."""
+
+    def __init__(self) -> None:
+        self._remaining = MAX_EMBED_CHARACTERS
+
+    def truncate(self, embed: Embed) -> Embed:
+        """Return what fits of an embed."""
+        result = Embed(url=valid_url(embed.url), color=embed.color, timestamp=embed.timestamp)
+        result.title = self._take_text(embed.title, MAX_TITLE_LENGTH)
+        author, footer = embed.author, embed.footer
+        if author and (name := self._take_text(author.name, MAX_AUTHOR_LENGTH)):
+            icon = valid_url(author.icon_url)
+            result.author = EmbedAuthor(name=name, url=valid_url(author.url), icon_url=icon)
+        result.description = self._take_text(embed.description, MAX_DESCRIPTION_LENGTH)
+        result.fields = []
+        for field in (embed.fields or [])[:MAX_FIELDS]:
+            name = self._take_text(field.name, MAX_FIELD_NAME_LENGTH)
+            if name and (value := self._take_text(field.value, MAX_FIELD_VALUE_LENGTH)):
+                result.fields.append(EmbedField(name=name, value=value, inline=field.inline))
+        if footer and (text := self._take_text(footer.text, MAX_FOOTER_LENGTH)):
+            result.footer = EmbedFooter(text=text, icon_url=valid_url(footer.icon_url))
+        result.image, result.thumbnail = _valid_media(embed.image), _valid_media(embed.thumbnail)
+        return result
+
+    def _take_text(self, text: str | None, limit: int) -> str | None:
+        text = shorten(text, min(limit, self._remaining))
+        self._remaining -= len(text)
+        return text or None
+
+
+def _valid_media(media: EmbedMedia | None) -> EmbedMedia | None:
+    return media if media and valid_url(media.url) else None

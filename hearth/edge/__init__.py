@@ -1,1 +1,0 @@
-"""The edge: small asyncio helpers that every floor but core may import."""

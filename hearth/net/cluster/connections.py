@@ -1,0 +1,142 @@
+"""Links: connections between two nodes for calls and commits, with TLS on both sides.
+
+Any protocol runs over them unchanged, such as `Wire` of `net/workers/connection.py`.
+"""
+
+import asyncio
+import logging
+import socket
+import ssl
+from collections.abc import Callable
+from contextlib import suppress
+from functools import cache
+from typing import TypeVar
+
+from hearth.core.cluster.nodes import NodeAddress
+from hearth.net.cluster.encryption import ClusterKey
+from hearth.util.tasks import BackgroundTasks
+
+P = TypeVar("P", bound=asyncio.Protocol)
+
+logger = logging.getLogger(__name__)
+
+BACKLOG = 1024
+"""Maximum links that wait to be accepted."""
+
+RETRY_DELAY_S = 1.0
+"""Pause after a link could not be accepted."""
+
+CONNECT_TIMEOUT_S = 3.0
+"""Time to connect, and again to prove the key."""
+
+_KEEPALIVE_OPTIONS = {
+    "TCP_KEEPIDLE": 1,
+    "TCP_KEEPINTVL": 1,
+    "TCP_KEEPCNT": 3,
+    "TCP_USER_TIMEOUT": 3000,
+}
+"""A link ends within 4 s if the other machine is gone. Not every system has all of these."""
+
+
+def _create_socket(address: NodeAddress) -> socket.socket:
+    family = socket.AF_INET6 if ":" in address.host else socket.AF_INET
+    sock = socket.socket(family, socket.SOCK_STREAM)
+    sock.setblocking(False)
+    sock.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+    sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+    for name, value in _KEEPALIVE_OPTIONS.items():
+        if hasattr(socket, name):
+            sock.setsockopt(socket.IPPROTO_TCP, getattr(socket, name), value)
+    return sock
+
+
+class NodeListener:
+    """Accepts links of nodes with the same key. `factory` returns the protocol of a new link.
+
+    The event loop's own server accepts one connection in each step. All workers come to a new
+    owner at once, and the first ones would keep it too busy for the others.
+    """
+
+    def __init__(
+        self, address: NodeAddress, key: ClusterKey, factory: Callable[[], asyncio.Protocol]
+    ) -> None:
+        """Raises OSError if the address cannot be used."""
+        self._factory, self._tls = factory, key.tls_context(ssl.PROTOCOL_TLS_SERVER)
+        self._loop, self._tasks = asyncio.get_running_loop(), BackgroundTasks()
+        self._socket = _create_socket(address)  # Accepted connections inherit its options.
+        try:
+            self._socket.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+            self._socket.bind(tuple(address))
+            self._socket.listen(BACKLOG)
+        except OSError:
+            self._socket.close()
+            raise
+        self._start_accepting()
+
+    def close(self) -> None:
+        """Accept no more links. Open ones stay."""
+        if self._socket.fileno() >= 0:
+            self._loop.remove_reader(self._socket.fileno())
+            self._socket.close()
+
+    def _start_accepting(self) -> None:
+        if self._socket.fileno() >= 0:
+            self._loop.add_reader(self._socket.fileno(), self._accept)
+
+    def _accept(self) -> None:
+        try:
+            for _ in range(BACKLOG):
+                self._tasks.start(self._handshake(self._socket.accept()[0]), name="link")
+        except (BlockingIOError, ConnectionAbortedError):
+            pass
+        except OSError as error:  # Usually too many open files.
+            logger.warning("link not accepted reason=%s", error)
+            self._loop.remove_reader(self._socket.fileno())
+            self._loop.call_later(RETRY_DELAY_S, self._start_accepting)
+
+    async def _handshake(self, sock: socket.socket) -> None:
+        with suppress(OSError):  # The other side lacks the key, or has left.
+            await self._loop.connect_accepted_socket(
+                self._factory, sock, ssl=self._tls, ssl_handshake_timeout=CONNECT_TIMEOUT_S
+            )
+
+
+async def connect_node(address: NodeAddress, key: ClusterKey, factory: Callable[[], P]) -> P:
+    """Connect to a node, and return the protocol of the link. Raises OSError."""
+    # uvloop logs an error for a handshake that is cancelled, so it ends by itself.
+    opening = asyncio.ensure_future(_open(address, key, factory))
+    try:
+        return (await asyncio.shield(opening))[1]
+    except asyncio.CancelledError:
+        opening.add_done_callback(_abandon)
+        raise
+
+
+@cache
+def _client_tls(key: ClusterKey) -> ssl.SSLContext:
+    return key.tls_context(ssl.PROTOCOL_TLS_CLIENT)
+
+
+def _abandon(opening: asyncio.Future[tuple[asyncio.Transport, P]]) -> None:
+    if not opening.cancelled() and opening.exception() is None:
+        opening.result()[0].abort()
+
+
+async def _open(
+    address: NodeAddress, key: ClusterKey, factory: Callable[[], P]
+) -> tuple[asyncio.Transport, P]:
+    loop = asyncio.get_running_loop()
+    client = _create_socket(address)
+    try:
+        async with asyncio.timeout(CONNECT_TIMEOUT_S):
+            await loop.sock_connect(client, tuple(address))
+        return await loop.create_connection(
+            factory,
+            sock=client,
+            ssl=_client_tls(key),
+            server_hostname="node",
+            ssl_handshake_timeout=CONNECT_TIMEOUT_S,
+        )
+    except BaseException:
+        client.close()
+        raise

@@ -1,0 +1,181 @@
+"""The key of a cluster. Only nodes that have it understand each other.
+
+`LocalNode` in `node.py` and the links between nodes use it.
+"""
+
+import hashlib
+import os
+import ssl
+from datetime import datetime
+
+from cryptography import x509
+from cryptography.exceptions import InvalidTag
+from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
+from cryptography.hazmat.primitives.ciphers.aead import ChaCha20Poly1305
+from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
+from cryptography.x509.oid import NameOID
+
+from hearth.core.encryption import NONCE_BYTES, keyed_hash, seal, unseal
+
+SENDER_BYTES, TIMESTAMP_BYTES = 16, 8
+
+HEADER_BYTES = SENDER_BYTES + TIMESTAMP_BYTES
+"""Length of the readable part of a datagram: a random number of the sender, and a timestamp."""
+
+MAX_CLOCK_SKEW_S = 30.0
+"""Maximum difference between the clocks of two nodes. Older datagrams could be repeated ones."""
+
+REPLAY_WINDOW_S = 4.0
+"""Datagrams that are overtaken by more than this are dropped."""
+
+MAX_SENDERS = 1000
+"""Maximum senders whose last datagrams are remembered."""
+
+
+class ClusterKey:
+    """The keys for datagrams and links, derived from the cluster's `secret`.
+
+    Deriving is slow on purpose, so that nobody can guess a short secret: call this in a thread.
+    """
+
+    def __init__(self, secret: str) -> None:
+        self._key = hashlib.scrypt(secret.encode(), salt=b"hearth cluster", n=1 << 14, r=8, p=1)
+        private = Ed25519PrivateKey.from_private_bytes(keyed_hash(self._key, "links", b"")[:32])
+        name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, "node")])
+        # All nodes make the same certificate, and trust no other one.
+        self._certificate = (
+            x509.CertificateBuilder()
+            .subject_name(name)
+            .issuer_name(name)
+            .public_key(private.public_key())
+            .serial_number(1)
+            .not_valid_before(datetime(2000, 1, 1))
+            .not_valid_after(datetime(9999, 12, 31))
+            .sign(private, None)
+            .public_bytes(Encoding.PEM)
+        )
+        self._private = private.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption())
+
+    def cipher(self, sender: bytes) -> ChaCha20Poly1305:
+        """Return the cipher for the datagrams of one sender."""
+        return ChaCha20Poly1305(keyed_hash(self._key, "datagrams", sender))
+
+    def seal(self, plaintext: bytes) -> bytes:
+        """Return `plaintext` encrypted, for a place where all nodes can read it."""
+        return seal(self._key, "shared", plaintext, os.urandom(NONCE_BYTES))
+
+    def unseal(self, sealed: bytes) -> bytes | None:
+        """Return what a node sealed, or None if that node has another key."""
+        return unseal(self._key, "shared", sealed)
+
+    def tls_context(self, side: int) -> ssl.SSLContext:
+        """Return the settings of a link. `side` is `PROTOCOL_TLS_SERVER` or `PROTOCOL_TLS_CLIENT`.
+
+        Each side proves that it has the key before the other one sends anything.
+        """
+        context = ssl.SSLContext(side)
+        context.minimum_version = ssl.TLSVersion.TLSv1_3
+        context.check_hostname = False
+        context.verify_mode = ssl.CERT_REQUIRED
+        context.load_verify_locations(cadata=self._certificate.decode())
+        # Only files can be loaded. These exist in memory, so no disk ever has the private key.
+        certificate, private = _to_pipe(self._certificate), _to_pipe(self._private)
+        try:
+            context.load_cert_chain(f"/dev/fd/{certificate}", f"/dev/fd/{private}")
+        finally:
+            os.close(certificate)
+            os.close(private)
+        return context
+
+
+def _to_pipe(data: bytes) -> int:
+    """Return a descriptor from which `data` can be read once."""
+    read, write = os.pipe()
+    os.write(write, data)
+    os.close(write)
+    return read
+
+
+class DatagramEncryptor:
+    """Encrypts the datagrams of one sender. `sender` are 16 random bytes."""
+
+    def __init__(self, key: ClusterKey, sender: bytes) -> None:
+        self._key = key
+        self._sender, self._cipher = sender, key.cipher(sender)
+        self._stamp = 0
+
+    def seal(self, wall: float, plaintext: bytes) -> bytes:
+        """Return a datagram. `wall` is the Unix time."""
+        if wall < self._stamp / 1e6 - REPLAY_WINDOW_S:
+            # The clock was set back. As a new sender, this node need not wait until then.
+            self._sender, self._stamp = os.urandom(SENDER_BYTES), 0
+            self._cipher = self._key.cipher(self._sender)
+        self._stamp = max(self._stamp + 1, int(wall * 1e6))  # Never used twice, as ciphers demand.
+        stamp = self._stamp.to_bytes(TIMESTAMP_BYTES)
+        header = self._sender + stamp
+        return header + self._cipher.encrypt(bytes(4) + stamp, plaintext, header)
+
+
+class _SenderState:
+    """The last datagrams of one sender."""
+
+    __slots__ = ("cipher", "newest", "stamps")
+
+    def __init__(self, cipher: ChaCha20Poly1305) -> None:
+        self.cipher = cipher
+        self.newest = 0
+        self.stamps: dict[int, None] = {}
+
+    def record(self, stamp: int) -> None:
+        """Remember a timestamp, and forget old ones."""
+        self.newest = max(self.newest, stamp)
+        self.stamps[stamp] = None
+        while self.is_late(oldest := next(iter(self.stamps))):
+            del self.stamps[oldest]
+
+    def is_late(self, stamp: int) -> bool:
+        """Return whether a datagram is so old that nobody remembers whether it came already."""
+        return stamp < self.newest - REPLAY_WINDOW_S * 1e6
+
+
+class DatagramDecryptor:
+    """Decrypts datagrams, and drops those that are forged, repeated or old."""
+
+    def __init__(self, key: ClusterKey) -> None:
+        self._key = key
+        self._senders: dict[bytes, _SenderState] = {}
+
+    def open(self, wall: float, datagram: bytes) -> bytes | None:
+        """Return the content of a datagram, or None. `wall` is the Unix time.
+
+        Raises `ClockSkewError` if the clock of the sender differs too much.
+        """
+        if len(datagram) < HEADER_BYTES:
+            return None
+        header = datagram[:HEADER_BYTES]
+        sender, stamp = header[:SENDER_BYTES], int.from_bytes(header[SENDER_BYTES:])
+        state = self._senders.get(sender) or _SenderState(self._key.cipher(sender))
+        if stamp in state.stamps or state.is_late(stamp):
+            return None
+        try:
+            plaintext = state.cipher.decrypt(
+                bytes(4) + header[SENDER_BYTES:], datagram[HEADER_BYTES:], header
+            )
+        except InvalidTag:
+            return None
+        if abs(ahead_s := stamp / 1e6 - wall) > MAX_CLOCK_SKEW_S:
+            raise ClockSkewError(ahead_s)
+        self._senders.pop(sender, None)
+        self._senders[sender] = state  # The sender that was silent for longest stands first.
+        if len(self._senders) > MAX_SENDERS:
+            del self._senders[next(iter(self._senders))]
+        state.record(stamp)
+        return plaintext
+
+
+class ClockSkewError(Exception):
+    """A datagram of another node is genuine, but its clock is ahead of ours by `ahead_s`."""
+
+    def __init__(self, ahead_s: float) -> None:
+        super().__init__(ahead_s)
+        self.ahead_s = ahead_s

@@ -1,0 +1,1 @@
+"""Lazy member lists: subscriptions, sorting and incremental updates."""

@@ -1,0 +1,204 @@
+"""Sends sessions what they follow in guilds, at most four times a second for each guild."""
+
+import asyncio
+import logging
+from collections.abc import Callable, Collection, Iterator, Mapping
+
+import msgspec
+from msgspec import UNSET
+
+from hearth.core.commits import Commit
+from hearth.core.users.models import User
+from hearth.core.users.subscriptions import GuildSubscription
+from hearth.net.gateway.member_lists.tracker import MemberListTracker, SubscriptionState
+from hearth.net.gateway.session import Session
+from hearth.net.gateway.websocket.codec import Payload
+from hearth.runtime.runtime import Runtime
+
+logger = logging.getLogger(__name__)
+
+FLUSH_INTERVAL_S = 0.25
+"""Time within which changes of a guild's lists are sent together."""
+
+MAX_RANGES = 50
+"""Maximum ranges of one session. Those of the guild that was named longest ago end first."""
+
+MAX_MEMBERS = 1000
+"""Maximum members that one session follows by ID. The same order holds."""
+
+_encode = msgspec.json.Encoder().encode
+
+
+class GuildSubscriptions:
+    """Everything that is followed in one guild, and the time of the last events."""
+
+    __slots__ = ("flushed_at", "steps", "timer", "tracker")
+
+    def __init__(self, guild_id: int) -> None:
+        self.tracker = MemberListTracker(guild_id)
+        self.flushed_at = 0.0
+        self.timer: asyncio.TimerHandle | None = None
+        self.steps: Iterator[None] | None = None
+        """The remaining steps before the next events."""
+
+
+class SubscriptionManager:
+    """Everything that the sessions of this process follow."""
+
+    def __init__(
+        self,
+        runtime: Runtime,
+        send: Callable[[Session, Payload], None],
+        users: Collection[int],
+        detached: Collection[Session],
+    ) -> None:
+        self._runtime = runtime
+        self._send = send
+        self._users = users
+        """The users with sessions in this process."""
+        self._detached = detached
+        """Sessions without a connection. They get their lists when they return."""
+        self.guilds: dict[int, GuildSubscriptions] = {}
+        self._by_session: dict[Session, dict[int, None]] = {}
+        """The guilds that each session follows. The guild that was named last is at the end."""
+
+    def subscribe(self, session: Session, guild_id: int, request: GuildSubscription) -> None:
+        """Store what a session asks for. Parts that it cannot see are sent when they become
+        visible.
+        """
+        guild = self.guilds.get(guild_id)
+        old = (
+            SubscriptionState()
+            if guild is None
+            else guild.tracker.subscriptions.get(session, SubscriptionState())
+        )
+        resend = request.channels is not UNSET
+        self._by_session.get(session, {}).pop(guild_id, None)
+        self._replace(session, guild_id, old.updated(request), resend=resend)
+        self._enforce_limits(session)
+
+    def restore(self, session: Session, subscriptions: Mapping[int, SubscriptionState]) -> None:
+        """Restore what a session followed before a restart."""
+        for guild_id, subscription in subscriptions.items():
+            self._replace(session, guild_id, subscription)
+
+    def for_session(self, session: Session) -> dict[int, SubscriptionState]:
+        """Return what a session follows, by guild."""
+        guild_ids = self._by_session.get(session, ())
+        return {i: self.guilds[i].tracker.subscriptions[session] for i in guild_ids}
+
+    def typing(self, guild_id: int) -> Collection[Session]:
+        """Return the sessions that follow typing in a guild."""
+        guild = self.guilds.get(guild_id)
+        return () if guild is None else guild.tracker.typing
+
+    def unsubscribe(self, session: Session, guild_id: int) -> None:
+        """Remove what a session follows in a guild that it left."""
+        if guild_id in self._by_session.get(session, ()):
+            self._replace(session, guild_id, SubscriptionState())
+
+    def on_resume(self, session: Session) -> None:
+        """Note that a session has a connection again."""
+        for guild_id in self._by_session.get(session, ()):
+            self.guilds[guild_id].tracker.invalidate_access()
+            self._schedule_flush(guild_id)
+
+    def apply_commit(self, commit: Commit) -> None:
+        """Note a commit. Call this after the sessions have joined and left guilds because of it."""
+        if not self.guilds:
+            return
+        guild = self.guilds.get(commit.aggregate_id)
+        if guild is not None:
+            guild.tracker.apply_commit(commit, self._users)
+            self._schedule_flush(commit.aggregate_id)
+        for entity in commit.save:
+            if isinstance(entity, User):
+                for guild_id, other in self.guilds.items():
+                    aggregate = self._runtime.aggregates.get(guild_id)
+                    if (
+                        aggregate is not None
+                        and aggregate.snapshot
+                        and entity.id in aggregate.snapshot.members
+                    ):
+                        other.tracker.mark_user_changed(entity.id)
+                        self._schedule_flush(guild_id)
+
+    def _replace(
+        self,
+        session: Session,
+        guild_id: int,
+        subscription: SubscriptionState,
+        *,
+        resend: bool = False,
+    ) -> None:
+        """Replace everything that a session follows in a guild."""
+        if subscription and session.cohort(guild_id) is None:
+            return
+        guild_ids = self._by_session.setdefault(session, {})
+        if subscription:
+            guild_ids[guild_id] = None
+        else:
+            guild_ids.pop(guild_id, None)
+        if not guild_ids:
+            del self._by_session[session]
+        guild = self.guilds.get(guild_id)
+        if guild is None:
+            if not subscription:
+                return
+            guild = self.guilds[guild_id] = GuildSubscriptions(guild_id)
+        guild.tracker.subscribe(session, subscription, resend=resend)
+        if guild.tracker.subscriptions:
+            self._schedule_flush(guild_id)
+        else:
+            self._drop(guild_id)
+
+    def _enforce_limits(self, session: Session) -> None:
+        ranges = members = 0
+        for guild_id, subscription in reversed(list(self.for_session(session).items())):
+            ranges += subscription.ranges
+            members += len(subscription.members)
+            limited = SubscriptionState(
+                subscription.channels if ranges <= MAX_RANGES else {},
+                subscription.members if members <= MAX_MEMBERS else frozenset(),
+                subscription.typing,
+            )
+            if limited != subscription:
+                self._replace(session, guild_id, limited)
+
+    def _schedule_flush(self, guild_id: int) -> None:
+        """Set the timer for the next events of a guild."""
+        guild = self.guilds[guild_id]
+        if guild.timer is None and guild.tracker.has_changes:
+            loop = asyncio.get_running_loop()
+            delay = max(0.0, guild.flushed_at + FLUSH_INTERVAL_S - loop.time())
+            guild.timer = loop.call_later(delay, self._flush, guild_id)
+
+    def _flush(self, guild_id: int) -> None:
+        guild = self.guilds[guild_id]
+        guild.timer, loop = None, asyncio.get_running_loop()
+        aggregate = self._runtime.aggregates.get(guild_id)
+        if aggregate is None or aggregate.snapshot is None or aggregate.visibility is None:
+            guild.steps = None
+            return  # Its sessions must identify again.
+        try:
+            if guild.steps is None:
+                guild.steps = guild.tracker.prepare(aggregate)
+            for _ in guild.steps:
+                guild.timer = loop.call_later(0, self._flush, guild_id)
+                return
+            guild.steps, guild.flushed_at = None, loop.time()
+            for update in guild.tracker.flush(aggregate, self._detached):
+                payload = Payload.from_json(update.name, _encode(update.d))
+                for session in update.to:
+                    self._send(session, payload)
+        except Exception:
+            # Send nothing instead of something wrong. Clients ask again when they show the list.
+            logger.exception("lists failed guild=%d", guild_id)
+            guild.steps = None
+            for session in list(guild.tracker.subscriptions):
+                self._replace(session, guild_id, SubscriptionState())
+
+    def _drop(self, guild_id: int) -> None:
+        guild = self.guilds.pop(guild_id)
+        if guild.timer is not None:
+            guild.timer.cancel()

@@ -1,0 +1,70 @@
+"""Tells the owner which sessions of this process are present, many of them in one call."""
+
+import asyncio
+
+from msgspec import Struct
+
+from hearth.core.errors import ApiError
+from hearth.core.operations import OPERATIONS, SYSTEM
+from hearth.core.users.presence import MAX_PRESENCE_BATCH, SessionPresence, SessionPresences
+from hearth.net.gateway.session import Session
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.runtime import Runtime
+from hearth.util.batches import Batcher
+
+
+class _PendingPresence(Struct, frozen=True, gc=False):
+    """An announcement that was not sent yet."""
+
+    session: Session
+    gone: bool
+    quiet: bool
+    was_seen: bool
+
+    def current(self) -> SessionPresence:
+        """Return it with the newest presence. An older one could undo a command of the client."""
+        session = self.session
+        put = None if self.gone else session.presence
+        return SessionPresence(
+            session.user_id, session.id, session.client, put, self.quiet, self.was_seen
+        )
+
+
+class PresenceAnnouncer:
+    """The announcements of one process. They take effect in their order."""
+
+    def __init__(self, runtime: Runtime) -> None:
+        self._runtime = runtime
+        self._batches = Batcher[_PendingPresence](runtime.tasks, "presences", MAX_PRESENCE_BATCH)
+
+    def announce(
+        self, session: Session, *, gone: bool = False, quiet: bool = False
+    ) -> asyncio.Task[None]:
+        """Show a session's presence to others, or that it is `gone`. `quiet` tells no client.
+
+        Other sessions share the returned task, so never cancel it.
+        """
+        was_seen = gone and session.present and session.may_appear_online
+        return self._batches.add(_PendingPresence(session, gone, quiet, was_seen), self._send)
+
+    async def _send(self, pending: list[_PendingPresence]) -> None:
+        body = SessionPresences([each.current() for each in pending])
+        try:
+            await dispatch(self._runtime, OPERATIONS["set_session_presences"], SYSTEM, {}, body)
+        except ApiError:  # An owner of an earlier version takes one at a time.
+            await asyncio.gather(*map(self._send_one, pending))
+
+    async def _send_one(self, pending: _PendingPresence) -> None:
+        presence = pending.current()
+        params: dict[str, int | str] = {
+            "user_id": presence.user_id,
+            "session_id": presence.session_id,
+        }
+        params |= (
+            {"client": presence.client, "quiet": 1}
+            if presence.quiet
+            else {"client": presence.client}
+        )
+        await dispatch(
+            self._runtime, OPERATIONS["set_session_presence"], SYSTEM, params, presence.put
+        )

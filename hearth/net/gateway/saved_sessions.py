@@ -1,0 +1,320 @@
+"""Saves the sessions at an orderly stop, so that clients can resume after the restart.
+
+The file has one table of distinct payloads, and for each session its values and the indices of its
+events. It is used once. After a crash there is no file, and clients identify again.
+
+With a shelf, this content is there, and the file has only its random name. The file still decides
+whether the sessions are valid: a replica could bring back a value that was used already. A cluster
+has a row of its database in place of the file: see `server/cluster/saved_sessions.py`.
+"""
+
+import asyncio
+import logging
+import os
+from collections.abc import Awaitable, Callable, Iterable, Sequence
+from contextlib import suppress
+from pathlib import Path
+
+import msgspec
+from msgspec import Struct
+
+from hearth.actions.voice.participants import RestoreVoiceRequest, collect_voice_states
+from hearth.core.encryption import NONCE_BYTES, seal_ticket, unseal_ticket
+from hearth.core.errors import ApiError
+from hearth.core.events.base import USER_INTENTS
+from hearth.core.operations import OPERATIONS, SYSTEM
+from hearth.core.ports.cache import CacheEntry, SharedCache
+from hearth.core.ports.errors import StorageUnavailableError
+from hearth.core.users.presence import PresencePut
+from hearth.core.voice.models import SavedVoiceStates
+from hearth.net.gateway.connection import Gateway
+from hearth.net.gateway.member_lists.tracker import SubscriptionState
+from hearth.net.gateway.session import ONLINE, RESUME_TIMEOUT_S, Session
+from hearth.net.gateway.websocket.codec import Payload
+from hearth.runtime.dispatch import dispatch
+
+logger = logging.getLogger(__name__)
+
+SessionFinder = Callable[[str], Awaitable[bytes]]
+"""Gets the ID of a session. Returns nothing unless another worker has the session."""
+
+FIND_TIMEOUT_S = 2.0
+"""Time for the other workers to answer that, in seconds. The whole server waits meanwhile."""
+
+
+class SavedSession(Struct, array_like=True):
+    """One session: its own values, and the indices of its events."""
+
+    id: str
+    user_id: int
+    token: bytes
+    intents: int
+    bot: bool
+    shard: tuple[int, int] | None
+    client: str
+    base: int
+    sent: int
+    events: list[int]
+    guilds: list[int]
+    large_threshold: int = 50
+    presence: PresencePut | None = None
+    present: bool = False
+    follows: dict[int, SubscriptionState] = {}
+
+
+class SessionFile(Struct, array_like=True):
+    """The file: format number, epoch seconds, payloads as (name, JSON), sessions and voice."""
+
+    format: int
+    wall: float
+    payloads: list[tuple[str, bytes]]
+    sessions: list[SavedSession]
+    voice: list[SavedVoiceStates] = []
+
+
+FORMAT = 1
+
+CACHE_GROUP = "sessions"
+
+CACHE_POINTER_PREFIX = b"shelved "
+"""The beginning of a file whose content is the name of a value on the shelf."""
+
+CACHE_TIMEOUT_S = 2.0
+"""Seconds for storing sessions on the shelf. Afterwards they go into the file."""
+
+
+EVENT_WITH_TOKEN = "INTERACTION_CREATE"  # noqa: S105 - the name of an event
+"""The event that contains a token. It is saved encrypted, as a JSON string."""
+
+
+def _encrypt(key: bytes, json: bytes) -> bytes:
+    return b'"%s"' % seal_ticket(key, CACHE_GROUP, json, os.urandom(NONCE_BYTES)).encode()
+
+
+def _decrypt(key: bytes, json: bytes) -> bytes:
+    return unseal_ticket(key, CACHE_GROUP, json.decode().strip('"')) or b"null"
+
+
+class PayloadTable:
+    """A table of distinct payloads, as (name, JSON)."""
+
+    def __init__(self) -> None:
+        self.rows: list[tuple[str, bytes]] = []
+        self._indexes: dict[int, int] = {}
+
+    def add_events(self, session: Session) -> list[int]:
+        """Add the events of a session; return their places in the table."""
+        found: list[int] = []
+        for event in session.events:
+            payload = event if isinstance(event, Payload) else event.payload
+            index = self._indexes.get(id(payload))
+            if index is None:
+                index = self._indexes[id(payload)] = len(self.rows)
+                self.rows.append((payload.t, payload.d))
+            found.append(index)
+        return found
+
+
+def dump_session(gateway: Gateway, session: Session, indexes: list[int]) -> SavedSession:
+    """Return a session with the places of its events in a table of payloads."""
+    return SavedSession(
+        session.id,
+        session.user_id,
+        session.token,
+        session.intents,
+        not session.is_user,
+        session.shard,
+        session.client,
+        session.base,
+        session.sent,
+        indexes,
+        session.guilds,
+        session.large_threshold,
+        session.presence,
+        session.present,
+        gateway.hub.subscriptions.for_session(session),
+    )
+
+
+def load_session(saved: SavedSession, payloads: Sequence[Payload]) -> Session:
+    """Return the session that `dump_session` described. It is in no guild yet."""
+    session = Session(
+        saved.id,
+        saved.user_id,
+        saved.token,
+        # This version may send people more events than the version that saved the session.
+        intents=saved.intents if saved.bot else USER_INTENTS,
+        bot=saved.bot,
+        shard=saved.shard,
+        client=saved.client,
+    )
+    session.base, session.sent = saved.base, saved.sent
+    session.events = [payloads[index] for index in saved.events]
+    session.large_threshold = saved.large_threshold
+    session.presence = saved.presence or ONLINE
+    return session
+
+
+async def save(gateway: Gateway, path: Path, cache: SharedCache | None = None) -> None:
+    """Write all sessions to the shelf or to `path`. If writing fails, there is no file."""
+    if _write(path, await pack(gateway, collect_voice_states(gateway.runtime), cache)):
+        logger.info("saved sessions=%d", len(gateway.sessions))
+
+
+async def pack(gateway: Gateway, voice: list[SavedVoiceStates], cache: SharedCache | None) -> bytes:
+    """Return all sessions and these voice states, or their name if the shelf has taken them."""
+    table = PayloadTable()
+    sessions = [
+        dump_session(gateway, session, table.add_events(session))
+        for session in gateway.sessions.values()
+    ]
+    key = gateway.runtime.settings.key
+    payloads = [(t, _encrypt(key, d) if t == EVENT_WITH_TOKEN else d) for t, d in table.rows]
+    data = SessionFile(FORMAT, gateway.runtime.clock.wall(), payloads, sessions, voice)
+    content = msgspec.msgpack.encode(data)
+    if cache is not None:
+        name = CACHE_POINTER_PREFIX + os.urandom(16)
+        with suppress(StorageUnavailableError, TimeoutError):
+            async with asyncio.timeout(CACHE_TIMEOUT_S):
+                await cache.put(CACHE_GROUP, [CacheEntry(name, content, RESUME_TIMEOUT_S)])
+            return name
+    return content
+
+
+def _write(path: Path, content: bytes) -> bool:
+    temporary = path.with_suffix(".new")
+    try:
+        descriptor = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
+        with os.fdopen(descriptor, "wb") as file:
+            file.write(content)
+            file.flush()
+            os.fsync(file.fileno())
+        temporary.replace(path)
+    except OSError as error:
+        temporary.unlink(missing_ok=True)
+        logger.warning("sessions were not saved: %s", error.strerror)
+        return False
+    return True
+
+
+def path(data: Path, worker: int) -> Path:
+    """Return the file for the sessions of a worker. The owner's number is 0."""
+    return data / (f"sessions-{worker}" if worker else "sessions")
+
+
+def paths(data: Path) -> list[Path]:
+    """Return the files of all workers that have saved sessions, the owner's first."""
+    return sorted(found for found in data.glob("sessions*") if found.suffix != ".new")
+
+
+def _read_once(path: Path) -> bytes | None:
+    try:
+        raw = path.read_bytes()
+    except FileNotFoundError:
+        return None
+    path.unlink()
+    return raw
+
+
+async def _resolve_content(packed: bytes, cache: SharedCache | None) -> bytes | None:
+    """Return the saved sessions. The shelf gives them only once."""
+    if not packed.startswith(CACHE_POINTER_PREFIX):
+        return packed
+    try:
+        return None if cache is None else await cache.pop(CACHE_GROUP, packed)
+    except StorageUnavailableError as error:
+        logger.warning("saved sessions were dropped reason=%s", error)
+        return None
+
+
+async def restore(
+    gateway: Gateway,
+    files: Iterable[Path],
+    cache: SharedCache | None = None,
+    find: SessionFinder | None = None,
+) -> None:
+    """Restore the sessions in these files, and remove the files."""
+    found = [await asyncio.to_thread(_read_once, file) for file in files]
+    await unpack(gateway, [each for each in found if each is not None], cache, find)
+
+
+async def unpack(
+    gateway: Gateway,
+    parts: Iterable[bytes],
+    cache: SharedCache | None,
+    find: SessionFinder | None = None,
+) -> None:
+    """Restore sessions without a connection, then voice states. Each part is a result of `pack`.
+
+    People stay in voice if their session is restored, or if `find` says that it goes on elsewhere.
+    """
+    voice: dict[int, SavedVoiceStates] = {}
+    for packed in parts:
+        if (data := await _decode_file(gateway, packed, cache)) is not None:
+            await _restore_sessions(gateway, data)
+            logger.info("restored sessions=%d", len(gateway.sessions))
+            # Each worker has saved the voice states of its aggregates, and the owner those of all.
+            voice = {saved_voice.home_id: saved_voice for saved_voice in data.voice} | voice
+    states = [state for saved_voice in voice.values() for state in saved_voice.states]
+    live = await _find_live_sessions(gateway, {state.session for state in states}, find)
+    for saved_voice in voice.values():
+        staying = [state.user_id for state in saved_voice.states if state.session in live]
+        with suppress(ApiError):  # An aggregate that is gone.
+            params: dict[str, int | str] = {"home_id": saved_voice.home_id}
+            request = RestoreVoiceRequest(saved_voice, staying)
+            await dispatch(gateway.runtime, OPERATIONS["restore_voice"], SYSTEM, params, request)
+
+
+async def _decode_file(
+    gateway: Gateway, packed: bytes, cache: SharedCache | None
+) -> SessionFile | None:
+    """Return what was saved, unless it is unreadable or too old."""
+    raw = await _resolve_content(packed, cache)
+    if raw is None:
+        return None
+    try:
+        data = msgspec.msgpack.decode(raw, type=SessionFile)
+    except msgspec.DecodeError:
+        logger.warning("saved sessions are unreadable and were dropped")
+        return None
+    age = gateway.runtime.clock.wall() - data.wall
+    return data if data.format == FORMAT and 0 <= age < RESUME_TIMEOUT_S else None
+
+
+async def _restore_sessions(gateway: Gateway, data: SessionFile) -> None:
+    runtime = gateway.runtime
+    payloads = [
+        Payload.from_json(t, _decrypt(runtime.settings.key, d) if t == EVENT_WITH_TOKEN else d)
+        for t, d in data.payloads
+    ]
+    for saved in data.sessions:
+        session = load_session(saved, payloads)
+        aggregates = await gateway.hub.load_guilds(session, saved.guilds)
+        await runtime.load_users([saved.user_id])
+        await gateway.hub.dms.follow(saved.user_id)
+        if [aggregate.id for aggregate in aggregates] != saved.guilds:
+            continue
+        gateway.hub.join(session, aggregates, ())
+        gateway.hub.await_resume(session, runtime.clock.now())
+        gateway.hub.subscriptions.restore(session, saved.follows)
+        if saved.present:
+            # If the session does not return, its user goes offline, and others are told.
+            session.present = True
+            gateway.announce(session, quiet=True)
+
+
+async def _find_live_sessions(
+    gateway: Gateway, session_ids: set[str], find: SessionFinder | None
+) -> set[str]:
+    """Return those of the sessions that this process or another one has."""
+    found = session_ids & gateway.sessions.keys()
+
+    async def look_up(find: SessionFinder, session_id: str) -> None:
+        with suppress(TimeoutError):
+            async with asyncio.timeout(FIND_TIMEOUT_S):
+                if await find(session_id):
+                    found.add(session_id)
+
+    if find is not None:
+        await asyncio.gather(*[look_up(find, each) for each in session_ids - found])
+    return found

@@ -1,0 +1,162 @@
+"""Tells sessions who is in voice, and knows which sessions brought their users there."""
+
+from collections.abc import Callable, Generator, Iterable, Mapping, Sequence
+from contextlib import contextmanager, suppress
+
+import msgspec
+
+from hearth.core.commits import Commit
+from hearth.core.errors import ApiError
+from hearth.core.guilds.models import Snapshot
+from hearth.core.operations import OPERATIONS, SYSTEM
+from hearth.core.voice.events import VoiceServerUpdate, VoiceStateUpdate
+from hearth.core.voice.models import VoiceState
+from hearth.net.gateway.cohorts import GuildSessions
+from hearth.net.gateway.session import Session
+from hearth.net.gateway.websocket.codec import Payload
+from hearth.runtime.aggregate import Aggregate
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.runtime import Runtime
+
+_encode = msgspec.json.Encoder().encode
+
+
+class VoiceSessionTracker:
+    """The voice channels into which the sessions of this process brought their users."""
+
+    def __init__(
+        self,
+        runtime: Runtime,
+        send: Callable[[Session, Payload], None],
+        sessions: Mapping[str, Session],
+        by_user: Mapping[int, Sequence[Session]],
+    ) -> None:
+        self._runtime = runtime
+        self._send = send
+        self._sessions = sessions
+        self._by_user = by_user
+        self._joined: dict[str, dict[int, None]] = {}
+        """The aggregates in which each session brought its user into voice, by session ID."""
+        self._leaving: list[tuple[str, int]] = []
+        """Session ID and aggregate of each request to leave that the owner has not answered yet."""
+
+    def apply_commit(self, commit: Commit) -> None:
+        """Note from a commit which session brought its user where."""
+        for entity in commit.delete:
+            if isinstance(entity, VoiceState) and entity.session in self._joined:
+                self._joined[entity.session].pop(entity.home_id, None)
+                if not self._joined[entity.session]:
+                    del self._joined[entity.session]
+        for entity in commit.save:
+            if isinstance(entity, VoiceState) and entity.session in self._sessions:
+                aggregate_ids = self._joined.setdefault(entity.session, {})
+                if entity.home_id not in aggregate_ids:
+                    aggregate_ids[entity.home_id] = None
+                    self._leave_other_channels(entity)
+
+    def _leave_other_channels(self, state: VoiceState) -> None:
+        """Make a person leave the earlier voice channel. Bots can be in several guilds."""
+        for session in self._by_user.get(state.user_id, ()):
+            for aggregate_id in list(self._joined.get(session.id, ())) if session.is_user else ():
+                if aggregate_id != state.home_id:
+                    self._runtime.tasks.start(
+                        self._leave(session, aggregate_id), name="leave-voice"
+                    )
+
+    def leave(self, session: Session, *, calls: bool = False) -> None:
+        """Take a session's user out of voice, or with `calls` out of private calls only."""
+        for aggregate_id in list(self._joined.get(session.id, ())):
+            aggregate = self._runtime.aggregates.get(aggregate_id)
+            if calls and aggregate is not None and aggregate.snapshot and aggregate.snapshot.guild:
+                continue
+            self._runtime.tasks.start(self._leave(session, aggregate_id), name="leave-voice")
+
+    async def _leave(self, session: Session, aggregate_id: int) -> None:
+        params: dict[str, int | str] = {"home_id": aggregate_id, "user_id": session.user_id}
+        params["session"] = session.id
+        with (
+            self.leaving(session, aggregate_id),
+            suppress(ApiError),
+        ):  # The aggregate may have been deleted.
+            await dispatch(self._runtime, OPERATIONS["leave_voice"], SYSTEM, params)
+
+    @contextmanager
+    def leaving(self, session: Session, aggregate_id: int) -> Generator[None]:
+        """Note that a session asks to leave voice in an aggregate during the block."""
+        self._leaving.append((session.id, aggregate_id))
+        try:
+            yield
+        finally:
+            self._leaving.remove((session.id, aggregate_id))
+
+    def active_calls(self) -> set[tuple[str, int]]:
+        """Return session ID and aggregate of each place in voice that a new owner should continue.
+
+        Places with an open request to leave are forgotten: that owner finds nothing to end.
+        """
+        for session_id, aggregate_id in self._leaving:
+            self._joined.get(session_id, {}).pop(aggregate_id, None)
+        return {
+            (session_id, aggregate_id)
+            for session_id, aggregate_ids in self._joined.items()
+            for aggregate_id in aggregate_ids
+        }
+
+    def session_ids(self) -> list[str]:
+        """Return the IDs of the sessions that have brought their users into voice."""
+        return [*self._joined]
+
+    def forget(self, session: Session) -> list[int]:
+        """Forget a session that has ended; return the aggregates where its user is in voice."""
+        return [*self._joined.pop(session.id, ())]
+
+    def adopt(self, session: Session, aggregate_ids: Iterable[int]) -> None:
+        """Take over a session that another process had, with its user's places in voice."""
+        if found := dict.fromkeys(aggregate_ids):
+            self._joined[session.id] = found
+
+    def send_to_session(self, event: VoiceServerUpdate) -> None:
+        """Tell the session that connects for voice where to connect."""
+        session = self._sessions.get(event.session)
+        if session is not None and session.user_id == event.user:
+            self._send(
+                session,
+                Payload.from_json(event.name, _encode(event.data(self._runtime.null_aggregate))),
+            )
+
+    def send_to_guild(
+        self, event: VoiceStateUpdate, aggregate: Aggregate, guild: GuildSessions
+    ) -> None:
+        """Send a voice state to sessions that see the channel.
+
+        Sessions that see only the channel that was left are told that the user left.
+        """
+        full: Payload | None = None
+        leave_payload: Payload | None = None
+        new_viewers = () if event.gone else guild.viewers(event.channel_id)
+        old_viewers = () if event.before is None else guild.viewers(event.before)
+        for cohort in guild.cohorts.values():
+            sees_new, sees_old = cohort in new_viewers, cohort in old_viewers
+            for session in cohort.sessions:
+                if not session.intents & event.intent:
+                    continue
+                if sees_new or session.user_id == event.user_id:
+                    full = full or Payload.from_json(event.name, _encode(event.data(aggregate)))
+                    self._send(session, full)
+                elif sees_old:
+                    leave_payload = leave_payload or Payload.from_json(
+                        event.name, _encode(event.leave_data(aggregate))
+                    )
+                    self._send(session, leave_payload)
+
+
+def voice_state_events(
+    snapshot: Snapshot, channel_ids: Iterable[int], *, gone: bool
+) -> list[VoiceStateUpdate]:
+    """Return the voice states of channels that a session gains or loses."""
+    wanted = set(channel_ids)
+    return [
+        VoiceStateUpdate(state, None, gone=gone)
+        for state in snapshot.voice_states.values()
+        if state.channel_id in wanted
+    ]

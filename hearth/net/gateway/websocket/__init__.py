@@ -1,0 +1,1 @@
+"""WebSocket handshakes, framing and compression."""

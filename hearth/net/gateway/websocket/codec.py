@@ -1,0 +1,309 @@
+"""Encodes gateway payloads for a connection: plain, or compressed in one of three ways.
+
+An event goes to many sessions, and only its sequence number `s` differs between them. A `Payload`
+therefore has the bytes that all sessions share, and a session's frame is `head + s + tail`. `s` is
+padded with spaces to ten characters, which JSON allows, so the length in the frame's header is the
+same for all sessions.
+
+With `zlib-stream` (Discord topic "Gateway", "Transport Compression"), a connection is one endless
+zlib stream. Connections here have no compressor of their own. Every event consists of deflate
+blocks that refer to nothing before them, so the same blocks fit into each stream. `s` is in a
+stored block (RFC 1951 3.2.4) in front of them. A single block of an ordinary compressor would break
+the connection without an error. A stream never ends, so it needs no checksum (RFC 1950).
+
+Payload compression (`compress` in IDENTIFY) uses the same blocks. Each event is a zlib stream of
+its own, with an empty last block and a checksum. With `zstd-stream`, nothing is shared: the
+connection has a compressor (`ZstdStream`), and each message depends on the earlier ones.
+"""
+
+import zlib
+from collections.abc import Sequence
+from enum import Enum
+from typing import Final, Protocol, TypeAlias
+
+from msgspec import Struct
+from zstandard import COMPRESSOBJ_FLUSH_BLOCK, ZstdCompressionParameters, ZstdCompressor
+
+from hearth.net.gateway.websocket.frames import BINARY, TEXT, binary_frame, frame_header, text_frame
+
+
+class Encoding(Enum):
+    """An encoding whose bytes several connections share.
+
+    The `compress` parameter of the URL chooses ZLIB_STREAM. `compress` in IDENTIFY chooses ZLIB,
+    which compresses events only.
+    """
+
+    PLAIN = "plain"
+    ZLIB_STREAM = "zlib-stream"
+    ZLIB = "zlib"
+
+
+PLAIN: Final = Encoding.PLAIN
+ZLIB_STREAM: Final = Encoding.ZLIB_STREAM
+ZLIB: Final = Encoding.ZLIB
+
+_S_BYTES: Final = 10
+_BEFORE_S: Final = b'{"s":'
+# Keep this order of keys. Some libraries search the text for the first "s", "op" and "t" before
+# they parse it, and `d` can have these keys as well.
+_BEFORE_T: Final = b',"op":0,"t":"'
+_BEFORE_D: Final = b'","d":'
+
+_ZLIB_HEADER: Final = b"\x78\x01"
+"""RFC 1950 2.2: deflate, window of 32 KiB, fastest level, no dictionary."""
+
+_FLUSH: Final = b"\x00\x00\x00\xff\xff"
+"""An empty stored block. Clients recognise the end of a message by its last four bytes."""
+
+_END: Final = b"\x03\x00"
+"""The last block of a zlib stream. It is empty."""
+
+_STORED_BELOW_BYTES: Final = 128
+"""Shorter data is not compressed: that saves no space and takes 7 µs."""
+
+
+def _stored_header(length: int) -> bytes:
+    """Return the header of a stored block that is not the last one (RFC 1951 3.2.4).
+
+    The block must begin at a byte boundary. `length` is at most 65,535 bytes.
+    """
+    return b"\x00" + length.to_bytes(2, "little") + (length ^ 0xFFFF).to_bytes(2, "little")
+
+
+_STORED_S: Final = _stored_header(len(_BEFORE_S) + _S_BYTES) + _BEFORE_S
+
+
+def _deflate(data: bytes) -> bytes:
+    """Return blocks with `data` that refer to nothing before them and end with `_FLUSH`."""
+    if len(data) < _STORED_BELOW_BYTES:
+        return _stored_header(len(data)) + data + _FLUSH
+    compressor = zlib.compressobj(zlib.Z_BEST_SPEED, zlib.DEFLATED, -zlib.MAX_WBITS)
+    return compressor.compress(data) + compressor.flush(zlib.Z_FULL_FLUSH)
+
+
+class Payload(Struct, gc=False, eq=False):
+    """An event, encoded once for all sessions. Create it with `from_json`.
+
+    Sessions keep thousands of them, so the garbage collector must not have to visit them.
+    """
+
+    head: bytes
+    tail: bytes
+    """The parts of a plain frame before and after `s`."""
+    size: int
+    """The size of a plain frame in bytes."""
+    deflated: tuple[bytes, bytes] | None = None
+    """Head and tail for compressed connections, after `deflate`."""
+
+    @staticmethod
+    def from_json(t: str, d: bytes) -> "Payload":
+        """Return the event with the name `t` and the JSON of `d`."""
+        tail = b"".join((_BEFORE_T, t.encode(), _BEFORE_D, d, b"}"))
+        head = frame_header(TEXT, len(_BEFORE_S) + _S_BYTES + len(tail)) + _BEFORE_S
+        return Payload(head, tail, len(head) + _S_BYTES + len(tail))
+
+    @property
+    def plain(self) -> tuple[bytes, bytes]:
+        """Head and tail of a plain frame."""
+        return self.head, self.tail
+
+    @property
+    def t(self) -> str:
+        """The event's name."""
+        return self.tail[len(_BEFORE_T) : self.tail.index(_BEFORE_D)].decode()
+
+    @property
+    def d(self) -> bytes:
+        """The event's data, as JSON."""
+        return self.tail[self.tail.index(_BEFORE_D) + len(_BEFORE_D) : -1]
+
+    def deflate(self) -> tuple[bytes, bytes]:
+        """Create `deflated` and return it."""
+        tail = _deflate(self.tail)
+        head = frame_header(BINARY, len(_STORED_S) + _S_BYTES + len(tail)) + _STORED_S
+        self.deflated = head, tail
+        return self.deflated
+
+
+class Encodable(Protocol):
+    """The attributes that a frame needs. `Payload` has them, and events that are encoded later."""
+
+    @property
+    def plain(self) -> tuple[bytes, bytes]:
+        """Head and tail of a plain frame."""
+        ...
+
+    @property
+    def deflated(self) -> tuple[bytes, bytes] | None:
+        """Head and tail of a deflated frame, or None before `deflate`."""
+        ...
+
+    def deflate(self) -> tuple[bytes, bytes]:
+        """Create head and tail of a deflated frame."""
+        ...
+
+
+_ZSTD_PARAMETERS: Final = ZstdCompressionParameters(
+    window_log=14,
+    hash_log=12,
+    chain_log=6,
+    search_log=1,
+    min_match=6,
+    target_length=1,
+    strategy=1,
+    write_content_size=False,
+)
+"""Fast, with a window of 16 KiB. A connection takes about 75 KiB (measured)."""
+
+
+class ZstdStream:
+    """The endless zstd stream of one connection, flushed after every message."""
+
+    __slots__ = ("_compressor",)
+
+    def __init__(self) -> None:
+        self._compressor = ZstdCompressor(compression_params=_ZSTD_PARAMETERS).compressobj()
+
+    def message(self, payload: bytes) -> bytes:
+        """Return the WebSocket frame of the next message."""
+        compressor = self._compressor
+        data = compressor.compress(payload) + compressor.flush(COMPRESSOBJ_FLUSH_BLOCK)
+        return binary_frame(data)
+
+
+Compression: TypeAlias = Encoding | ZstdStream
+"""The encoding of one connection."""
+
+
+def _head_and_tail(payload: Encodable, encoding: Encoding) -> tuple[bytes, bytes]:
+    """Return the parts of a frame before and after `s`."""
+    return payload.plain if encoding is PLAIN else payload.deflated or payload.deflate()
+
+
+def encode_frame(payload: Encodable, s: int, coding: Compression) -> bytes:
+    """Return the frame of one event with the sequence number `s` (below 10 ** 10)."""
+    if isinstance(coding, ZstdStream):
+        return coding.message(b"%b%10d%b" % (_BEFORE_S, s, payload.plain[1]))
+    if coding is ZLIB:
+        return _zlib_frame(payload, s)
+    head, tail = _head_and_tail(payload, coding)
+    return b"%b%10d%b" % (head, s, tail)
+
+
+def _zlib_frame(payload: Encodable, s: int) -> bytes:
+    """Return an event as a zlib stream of its own, made of the shared blocks."""
+    before = b"%b%10d" % (_BEFORE_S, s)
+    _, blocks = payload.deflated or payload.deflate()
+    checksum = zlib.adler32(payload.plain[1], zlib.adler32(before))
+    stored = _STORED_S + before[len(_BEFORE_S) :]
+    return binary_frame(b"".join((_ZLIB_HEADER, stored, blocks, _END, checksum.to_bytes(4))))
+
+
+def encode_frames(
+    payloads: Sequence[Encodable],
+    first_s: int,
+    coding: Compression,
+    limit_bytes: int,
+    start: int = 0,
+) -> tuple[bytes, int]:
+    """Return the frames of `payloads[start:]`, numbered from `first_s`, and their count.
+
+    They have at most `limit_bytes` together, but at least one frame is returned. If there are no
+    payloads, the result is (b"", 0). Frames of a `ZstdStream` must be written, because the next
+    message depends on them.
+    """
+    end = len(payloads)
+    if end - start == 1:
+        return encode_frame(payloads[start], first_s, coding), 1
+    pieces: list[bytes] = []
+    remaining = limit_bytes
+    if isinstance(coding, ZstdStream) or coding is ZLIB:
+        return _encode_separately(payloads, first_s, coding, limit_bytes, start)
+    encoding = coding
+    for index in range(start, end):
+        payload = payloads[index]
+        head, tail = _head_and_tail(payload, encoding)
+        remaining -= len(head) + _S_BYTES + len(tail)
+        if remaining < 0 and pieces:
+            return b"".join(pieces), index - start
+        pieces += (head, b"%10d" % (first_s + index - start), tail)
+    return b"".join(pieces), end - start
+
+
+def _encode_separately(
+    payloads: Sequence[Encodable], first_s: int, coding: Compression, limit_bytes: int, start: int
+) -> tuple[bytes, int]:
+    """Do the same as `encode_frames` for encodings without shared bytes.
+
+    A stream cannot take compressed data back, so the plain sizes decide how many events fit. The
+    result can be some bytes above the limit.
+    """
+    pieces: list[bytes] = []
+    remaining = limit_bytes
+    for index in range(start, len(payloads)):
+        head, tail = payloads[index].plain
+        remaining -= len(head) + _S_BYTES + len(tail)
+        if remaining < 0 and pieces:
+            break
+        pieces.append(encode_frame(payloads[index], first_s + index - start, coding))
+    return b"".join(pieces), len(pieces)
+
+
+FrameTemplate: TypeAlias = list[bytes]
+"""The frames of some payloads in pieces. Every second piece is the gap for an `s`."""
+
+_MAX_CACHED_SEQUENCES, _SEQUENCE_CACHE_STEP = 16_384, 64
+"""Values of `s` whose text is kept, in at most 1 MB, and those that are added at a time.
+
+Formatting them for each session would take longer than joining the frames.
+"""
+
+SEQUENCE_CACHE: list[bytes] = []
+"""The texts of the first values of `s`, beginning with 1."""
+
+
+def build_template(
+    payloads: Sequence[object], coding: Compression, limit_bytes: int
+) -> FrameTemplate | None:
+    """Return a stencil for all sessions that wait for these payloads.
+
+    The result is None if there are none, if the encoding shares no bytes, if an event is not
+    encoded yet, or if the frames are larger than `limit_bytes`.
+    """
+    if not payloads or (coding is not PLAIN and coding is not ZLIB_STREAM):
+        return None
+    pieces = [b""]
+    for payload in payloads:
+        if type(payload) is not Payload:
+            return None
+        head, tail = _head_and_tail(payload, coding)
+        limit_bytes -= len(head) + _S_BYTES + len(tail)
+        if limit_bytes < 0:
+            return None
+        pieces[-1] += head
+        pieces += (b"", tail)
+    return pieces
+
+
+def format_sequences(sent: int, last: int) -> list[bytes]:
+    """Return the texts of the numbers after `sent` up to `last`, and extend `SEQUENCE_CACHE`."""
+    if len(SEQUENCE_CACHE) < last <= _MAX_CACHED_SEQUENCES:
+        first = len(SEQUENCE_CACHE) + 1
+        SEQUENCE_CACHE.extend([b"%10d" % s for s in range(first, first + _SEQUENCE_CACHE_STEP)])
+    return [b"%10d" % s for s in range(sent + 1, last + 1)]
+
+
+def encode_control(op: int, d: bytes, coding: Compression, *, first: bool = False) -> bytes:
+    """Return the frame of a payload that is no event: an opcode and the JSON of `d`.
+
+    The first frame of a connection (HELLO) needs `first`, because it opens the zlib stream. `s` and
+    `t` are null, as Discord sends them.
+    """
+    payload = b'{"s":null,"op":%d,"t":null,"d":%b}' % (op, d)
+    if isinstance(coding, ZstdStream):
+        return coding.message(payload)
+    if coding is not ZLIB_STREAM:
+        return text_frame(payload)
+    opening = _ZLIB_HEADER if first else b""
+    return binary_frame(opening + _deflate(payload))

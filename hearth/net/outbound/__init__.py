@@ -1,0 +1,1 @@
+"""Outbound requests: push, email, link previews, SSO and imports, with SSRF protection."""

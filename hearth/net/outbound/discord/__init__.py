@@ -1,0 +1,1 @@
+"""A Discord API client for imports and claim verification."""

@@ -1,0 +1,279 @@
+"""Requests to Discord's API with a bot token: rate limits, retries, and the bounds of replies."""
+
+import asyncio
+import re
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
+from time import monotonic, time
+from typing import Any, Self, TypeVar, cast
+from urllib.parse import quote
+
+import msgspec
+from aiohttp import ClientError, ClientResponse, ClientSession, ClientTimeout
+from msgspec import Struct
+from yarl import URL
+
+from hearth import __version__
+from hearth.core.imports.ports import ImportSourceError
+from hearth.core.retry import FailureKind, parse_retry_after
+from hearth.net.outbound.discord.errors import classify_discord_error, get_error_code
+from hearth.net.outbound.discord.rate_limits import DiscordRateLimiter, parse_non_negative
+from hearth.net.outbound.policy import BlockedHostError, OutboundPolicy
+
+USER_AGENT = f"DiscordBot (Hearth, {__version__})"
+"""Discord demands this form."""
+
+MAX_RESPONSE_BYTES = 16 << 20
+"""Maximum length of a reply. A page of 100 very large messages has about 3 MB."""
+
+MAX_RATE_LIMIT_RETRIES = 20
+"""Maximum replies with status 429 to one request."""
+
+MAX_CONCURRENCY = 8
+"""Maximum requests that `run_concurrently` has under way."""
+
+JsonObject = dict[str, Any]
+"""An object of a reply. Nothing about its fields is certain."""
+
+T = TypeVar("T")
+
+_TOKEN = re.compile(r"[A-Za-z0-9._-]+")
+
+
+class DiscordRetryPolicy(Struct, frozen=True):
+    """How long a request may take, with the pauses between its tries and for rate limits."""
+
+    timeout_s: float
+    delays_s: tuple[float, ...]
+    max_wait_s: float
+
+
+INTERACTIVE_RETRIES = DiscordRetryPolicy(6.0, (0.1, 0.5), 8.0)
+"""For requests that a person waits for."""
+
+BACKGROUND_RETRIES = DiscordRetryPolicy(60.0, (0.05, 0.3, 1.0, 3.0, 10.0, 30.0, 60.0), 900.0)
+"""For imports, which outlast an outage of some minutes."""
+
+
+class DiscordHost(Struct, frozen=True, kw_only=True):
+    """Discord, or another Hearth."""
+
+    url: str
+    files_url: str
+    policy: OutboundPolicy
+
+    def create_session(self) -> ClientSession:
+        """Return an HTTP client. It knows no token: each request to the API adds its own."""
+        return self.policy.create_session(headers={"User-Agent": USER_AGENT})
+
+
+class DiscordRejectedError(Exception):
+    """One item was refused for good, with a status such as 403 and Discord's error code."""
+
+    def __init__(self, status: int, code: int = 0) -> None:
+        super().__init__(status, code)
+        self.status, self.code = status, code
+
+
+class IncompleteResponseError(Exception):
+    """A try has brought no whole reply."""
+
+
+def clean_token(token: str) -> str:
+    """Return a bot token without what was copied with it.
+
+    Raises `ImportSourceError` for other text.
+    """
+    token = token.strip().removeprefix("Bot ")
+    # A browser keeps a person's token in quotes.
+    if token.startswith(("mfa.", "Bearer ", '"')):
+        raise ImportSourceError("token_of_person")
+    if not _TOKEN.fullmatch(token):
+        raise ImportSourceError("token_malformed")
+    return token
+
+
+class DiscordApi:
+    """The API as one bot sees it.
+
+    All methods raise `ImportSourceError` and `DiscordRejectedError`.
+    """
+
+    def __init__(self, site: DiscordHost, token: str, rate_limiter: DiscordRateLimiter) -> None:
+        self.site = site
+        self.rate_limiter = rate_limiter
+        self.retry_policy = INTERACTIVE_RETRIES
+        self.latency_s = 0.0
+        """The running average of the time that a reply takes."""
+        self._authorization = {"Authorization": f"Bot {token}"}
+        self._session: ClientSession | None = None
+        self._revoked = False
+
+    @property
+    def session(self) -> ClientSession:
+        """The HTTP client, which opens at its first use."""
+        if self._session is None:
+            self._session = self.site.create_session()
+        return self._session
+
+    async def close(self) -> None:
+        """Close all connections."""
+        if self._session is not None:
+            await self._session.close()
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+    async def get_object(self, route: str, *parts: int | str, **query: int | str) -> JsonObject:
+        """Return the object at a route. `parts` fill the route's `{}`."""
+        return as_object(await self._request("GET", route, parts, query, None))
+
+    async def get_list(self, route: str, *parts: int | str, **query: int | str) -> list[JsonObject]:
+        """Return the list at a route."""
+        return as_objects(await self._request("GET", route, parts, query, None))
+
+    async def post(self, route: str, *parts: int, body: JsonObject) -> JsonObject:
+        """Send `body`, which must be harmless if it arrives twice, and return the reply."""
+        return as_object(await self._request("POST", route, parts, {}, body))
+
+    async def _request(
+        self,
+        method: str,
+        route: str,
+        parts: tuple[int | str, ...],
+        query: Mapping[str, int | str],
+        body: JsonObject | None,
+    ) -> Any:
+        path = route.format(*(quote(str(part), safe="") for part in parts))
+        url = URL(f"{URL(self.site.url)}/api/v10{path}", encoded=True).with_query(query)
+        bucket_key = f"{method} {route}", int(parts[0]) if parts else 0
+        delays, rate_limited = iter(self.retry_policy.delays_s), 0
+        while rate_limited < MAX_RATE_LIMIT_RETRIES:
+            try:
+                status, value = await self._attempt(method, url, body, *bucket_key)
+            except IncompleteResponseError:
+                await backoff_or_raise(
+                    delays, ImportSourceError("source_unreachable", url.host or "")
+                )
+                continue
+            if status < 300:
+                return value
+            if status == 429:
+                rate_limited += 1
+                continue
+            code = get_error_code(value)
+            failure, reason = classify_discord_error(method, status, code)
+            if failure is FailureKind.ITEM:
+                raise DiscordRejectedError(status, code)
+            stop = ImportSourceError(
+                reason, f"{url.host}: HTTP {status}" + f", code {code}" * bool(code)
+            )
+            if failure is FailureKind.OPERATOR:
+                raise stop
+            await backoff_or_raise(delays, stop)
+        raise ImportSourceError("rate_limited")
+
+    async def _attempt(
+        self, method: str, url: URL, body: JsonObject | None, route: str, major_id: int
+    ) -> tuple[int, Any]:
+        async with self.rate_limiter.acquire(route, major_id, self.retry_policy.max_wait_s):
+            if self._revoked:
+                raise ImportSourceError("token_refused")
+            started_at = monotonic()
+            response, value = await request_json(
+                self.session, method, url, self.retry_policy, headers=self._authorization, json=body
+            )
+            elapsed_s = monotonic() - started_at
+            self.latency_s += (elapsed_s - self.latency_s) * (0.1 if self.latency_s else 1)
+            status, headers = response.status, response.headers
+            self.rate_limiter.update(route, major_id, status, headers)
+            if status == 429 or (status > 429 and "Retry-After" in headers):
+                self._apply_retry_after(route, major_id, headers, value)
+            self._revoked = self._revoked or status == 401
+        if status == 401:
+            raise ImportSourceError("token_refused")
+        if status < 300 and value is NO_JSON:
+            raise IncompleteResponseError
+        return status, value
+
+    def _apply_retry_after(
+        self, route: str, major_id: int, headers: Mapping[str, str], value: Any
+    ) -> None:
+        # Without JSON, the refusal comes from the network in front of the API, and counts for all.
+        body = cast("JsonObject", value) if isinstance(value, dict) else {"global": True}
+        retry_after_s = parse_retry_after(headers.get("Retry-After"), time())
+        seconds = parse_non_negative(body.get("retry_after")) or retry_after_s or 1.0
+        is_global = body.get("global") is True or "X-RateLimit-Global" in headers
+        self.rate_limiter.block(route, major_id, seconds, is_global=is_global)
+
+
+NO_JSON = object()
+"""Stands for the content of a reply that is torn, or a page for people."""
+
+
+async def request_json(
+    session: ClientSession, method: str, url: URL, retry_policy: DiscordRetryPolicy, **options: Any
+) -> tuple[ClientResponse, Any]:
+    """Send one request, follow no redirect, and return the reply with its JSON or `NO_JSON`."""
+    content = bytearray()
+    try:
+        async with session.request(
+            method,
+            url,
+            allow_redirects=False,
+            timeout=ClientTimeout(retry_policy.timeout_s),
+            **options,
+        ) as response:
+            async for chunk in response.content.iter_any():
+                content += chunk
+                if len(content) > MAX_RESPONSE_BYTES:
+                    raise ImportSourceError("source_strange", f"> {MAX_RESPONSE_BYTES >> 20} MB")
+    except BlockedHostError:
+        raise ImportSourceError("address_refused", url.host or "") from None
+    except (ClientError, TimeoutError, OSError):
+        # The cause is left out, because it holds the request with its token.
+        raise IncompleteResponseError from None
+    try:
+        return response, msgspec.json.decode(content)
+    except (ValueError, RecursionError):
+        return response, NO_JSON
+
+
+async def backoff_or_raise(delays: Iterator[float], failure: Exception) -> None:
+    """Wait before the next try, or raise `failure` if there is none."""
+    seconds = next(delays, None)
+    if seconds is None:
+        raise failure from None
+    await asyncio.sleep(seconds)
+
+
+def as_object(value: Any) -> JsonObject:
+    """Return `value` if it is an object. Raises `ImportSourceError`."""
+    if not isinstance(value, dict):
+        raise ImportSourceError("source_strange")
+    return cast("JsonObject", value)
+
+
+def as_objects(value: Any) -> list[JsonObject]:
+    """Return `value` if it is a list of objects, for which null stands too."""
+    if not isinstance(value, list | None):
+        raise ImportSourceError("source_strange")
+    return [as_object(each) for each in cast("list[Any]", value or [])]
+
+
+async def run_concurrently(items: Iterable[T], work: Callable[[T], Awaitable[None]]) -> None:
+    """Run `work` for several items at once. The first failure ends all, and is raised."""
+    pending = iter(items)
+
+    async def run() -> None:
+        for item in pending:
+            await work(item)
+
+    try:
+        async with asyncio.TaskGroup() as group:
+            for _ in range(MAX_CONCURRENCY):
+                group.create_task(run())
+    except ExceptionGroup as failures:
+        raise failures.exceptions[0] from None

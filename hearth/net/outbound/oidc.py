@@ -1,0 +1,375 @@
+"""A provider of OpenID Connect: discovery, the code flow with PKCE, and checks of ID tokens."""
+
+import asyncio
+import hashlib
+from base64 import b64encode
+from collections.abc import Generator, Iterable, Mapping
+from contextlib import contextmanager, suppress
+from ipaddress import ip_address
+from typing import Any
+from urllib.parse import quote
+
+import msgspec
+from aiohttp import ClientConnectorCertificateError, ClientError, ClientTimeout
+from msgspec import Struct
+from yarl import URL
+
+from hearth.core.operator.models import AlertText
+from hearth.core.ports.clock import Clock
+from hearth.core.retry import FailureKind, classify_status, parse_retry_after
+from hearth.core.service_health import ServiceHealth
+from hearth.core.users.auth.login_methods import base64url
+from hearth.core.users.auth.ports import SsoAuthRequest, SsoProfile, SsoProviderError
+from hearth.net.outbound.oidc_errors import classify_token_error, describe_token_error
+from hearth.net.outbound.policy import BlockedHostError, OutboundPolicy
+
+ALGORITHMS = "RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512"
+"""The signatures that ID tokens may have."""
+
+TIMEOUT = ClientTimeout(total=6.0)
+"""Time for a provider to answer one request. Clients wait for three of them."""
+
+MAX_RESPONSE_BYTES = 1 << 20
+"""Maximum length of an answer."""
+
+DISCOVERY_TTL_S = 300
+"""Time for which the addresses of a provider are kept."""
+
+LEEWAY_S = 60
+"""Maximum difference between the clocks of a provider and this server."""
+
+RETRY_DELAY_S, MAX_RETRY_DELAY_S = 0.25, 2.0
+"""The wait before the only retry, and the longest that a person is kept waiting for one."""
+
+USERINFO_TIMEOUT_S = 3.0
+"""Timeout for a person's names. A login works without them."""
+
+_ISSUER_ALIASES = {"accounts.google.com": "https://accounts.google.com"}
+"""Google documents both forms for its ID tokens."""
+
+
+class OidcDiscovery(Struct, kw_only=True):
+    """The parts of a provider's description that Hearth reads."""
+
+    issuer: str
+    authorization_endpoint: str
+    token_endpoint: str
+    jwks_uri: str
+    userinfo_endpoint: str | None = None
+    id_token_signing_alg_values_supported: list[str] | None = None
+    token_endpoint_auth_methods_supported: list[str] | None = None
+    code_challenge_methods_supported: list[str] | None = None
+
+
+class IdTokenClaims(Struct, kw_only=True):
+    """The parts of an ID token that Hearth reads."""
+
+    iss: str
+    sub: str
+    aud: str | list[str]
+    exp: float
+    nonce: str = ""
+    azp: str | None = None
+    nbf: float | None = None
+    auth_time: float | None = None
+    preferred_username: Any = None
+    name: Any = None
+
+
+class OidcClient:
+    """The `Provider` port. `hosts` are internal hosts that it may use beside the issuer's own."""
+
+    def __init__(
+        self,
+        *,
+        name: str,
+        issuer: str,
+        client_id: str,
+        client_secret: str | None,
+        new_accounts: str | None,
+        clock: Clock,
+        hosts: Iterable[str] = (),
+        proxy: str | None = None,
+    ) -> None:
+        self.name = name
+        self.issuer = issuer.rstrip("/")
+        self.new_accounts = new_accounts
+        self._client_id = client_id
+        self._client_secret = client_secret
+        self._clock = clock
+        issuer_url = URL(issuer)
+        self._policy = OutboundPolicy(
+            [f"{issuer_url.host_subcomponent}:{issuer_url.port}", *hosts], proxy=proxy
+        )
+        self._discovery: tuple[float, OidcDiscovery] | None = None
+        self._keys: dict[str, Any] | None = None
+        self._auth_method = "client_secret_basic"
+        self._health = ServiceHealth()
+        self._health.connect(self._report)
+        self.problem: str | None = None
+
+    async def login_url(self, visit: SsoAuthRequest) -> str:
+        """Return the address where a visit begins."""
+        query = {
+            "response_type": "code",
+            "client_id": self._client_id,
+            "redirect_uri": visit.redirect_uri,
+            "scope": "openid profile",
+            "state": visit.state,
+            "nonce": visit.nonce,
+            "code_challenge": base64url(hashlib.sha256(visit.verifier.encode()).digest()),
+            "code_challenge_method": "S256",
+        }
+        if visit.max_age_s is not None:
+            query["max_age"] = str(visit.max_age_s)
+        with self._track_health():
+            return str(URL((await self.discover()).authorization_endpoint).update_query(query))
+
+    async def exchange_code(self, visit: SsoAuthRequest, code: str) -> SsoProfile:
+        """Return the person who came back from a visit with `code`."""
+        with self._track_health():
+            status, tokens = await self.request_tokens(visit, code)
+            token = tokens.get("id_token")
+            if status != 200 or not isinstance(token, str):
+                text = f"The provider gave no ID token: {describe_token_error(status, tokens)}."
+                raise SsoProviderError(text, classify_token_error(status, tokens))
+            # Keys are read for each log-in, so a provider can replace them at any moment.
+            claims = await asyncio.to_thread(_verify_signature, token, await self.fetch_keys())
+            self._validate_claims(claims, visit, (await self.discover()).issuer)
+        self._health.record_success(self._clock.now())
+        username, name = _clean_claim(claims.preferred_username), _clean_claim(claims.name)
+        info = {} if username and name else await self._fetch_userinfo(tokens, claims.sub)
+        return SsoProfile(
+            subject=claims.sub,
+            username=username or _clean_claim(info.get("preferred_username")),
+            name=name or _clean_claim(info.get("name")),
+        )
+
+    async def _fetch_userinfo(self, tokens: Mapping[str, Any], subject: str) -> dict[str, Any]:
+        """Return the claims of the UserInfo endpoint, or none if it fails."""
+        with suppress(SsoProviderError, TimeoutError):
+            url, token = (await self.discover()).userinfo_endpoint, tokens.get("access_token")
+            if url and is_secure_url(url) and isinstance(token, str):
+                async with asyncio.timeout(USERINFO_TIMEOUT_S):
+                    _, info = await self._request(
+                        "GET", url, {"Authorization": f"Bearer {token}"}, None
+                    )
+                if info.get("sub") == subject:  # OpenID Connect Core, section 5.3.2.
+                    return info
+        return {}
+
+    @contextmanager
+    def _track_health(self) -> Generator[None]:
+        """Set `problem` after a failure that needs the operator, or after a long outage."""
+        try:
+            yield
+        except SsoProviderError as error:
+            problem = AlertText(f"Logins with {self.name} fail. {error}", "")
+            self._health.record_failure(error.failure, problem, self._clock.now())
+            raise
+
+    def _report(self, problem: AlertText | None) -> None:
+        self.problem = None if problem is None else problem.text
+
+    def _validate_claims(self, claims: IdTokenClaims, visit: SsoAuthRequest, issuer: str) -> None:
+        """Raise `SsoProviderError` unless an ID token was made for this visit to this server."""
+        wall = self._clock.wall()
+        audience = [claims.aud] if isinstance(claims.aud, str) else claims.aud
+        party = claims.azp or (audience[0] if len(audience) == 1 else None)
+        if _ISSUER_ALIASES.get(claims.iss, claims.iss) != issuer:
+            raise SsoProviderError("The ID token names another issuer.")
+        if self._client_id not in audience or party != self._client_id:
+            raise SsoProviderError("The ID token is for another client.")
+        if claims.nonce != visit.nonce:
+            raise SsoProviderError("The ID token belongs to another log-in.", FailureKind.ITEM)
+        if not (claims.nbf or 0) - LEEWAY_S <= wall < claims.exp + LEEWAY_S:
+            raise SsoProviderError(
+                "The ID token is not valid now. Check the clocks of both servers."
+            )
+        if not 1 <= len(claims.sub) <= 255 or not claims.sub.isprintable():
+            raise SsoProviderError("The ID token has an invalid subject.", FailureKind.ITEM)
+        # Some providers ignore `max_age` and name no time. Their own session is the proof then.
+        if visit.max_age_s is None or claims.auth_time is None:
+            return
+        if claims.auth_time < visit.began_s - visit.max_age_s - LEEWAY_S:
+            raise SsoProviderError(
+                "The provider did not ask the person to log in again.", FailureKind.ITEM
+            )
+
+    async def discover(self) -> OidcDiscovery:
+        """Return the description of the provider. Raises `SsoProviderError`."""
+        now = self._clock.now()
+        if self._discovery is not None and now < self._discovery[0]:
+            return self._discovery[1]
+        url = f"{self.issuer}/.well-known/openid-configuration"
+        try:
+            discovery = msgspec.convert(await self._get(url), OidcDiscovery)
+        except msgspec.ValidationError as error:
+            raise SsoProviderError(f"{url} describes no provider: {error}.") from None
+        except SsoProviderError as error:
+            if self._discovery is None or error.failure is not FailureKind.TEMPORARY:
+                raise
+            discovery = self._discovery[1]
+        if "{tenantid}" in discovery.issuer:
+            raise SsoProviderError(
+                "This issuer stands for many tenants. Set issuer to that of yours:"
+                " https://login.microsoftonline.com/TENANT_ID/v2.0."
+            )
+        if discovery.issuer.rstrip("/") != self.issuer:
+            raise SsoProviderError(f"The provider calls itself {discovery.issuer[:200]!r}.")
+        for each in (
+            discovery.authorization_endpoint,
+            discovery.token_endpoint,
+            discovery.jwks_uri,
+        ):
+            if not is_secure_url(each):
+                raise SsoProviderError(f"The provider's address {each[:200]!r} has no HTTPS.")
+        self._discovery = now + DISCOVERY_TTL_S, discovery
+        return discovery
+
+    async def fetch_keys(self) -> dict[str, Any]:
+        """Return the provider's public keys, as a JWK set. Raises `SsoProviderError`."""
+        try:
+            self._keys = await self._get((await self.discover()).jwks_uri)
+        except SsoProviderError as error:
+            if self._keys is None or error.failure is not FailureKind.TEMPORARY:
+                raise
+        return self._keys
+
+    async def request_tokens(self, visit: SsoAuthRequest, code: str) -> tuple[int, dict[str, Any]]:
+        """Return the status and the answer of the token endpoint. Raises `SsoProviderError`."""
+        discovery = await self.discover()
+        form = {
+            "grant_type": "authorization_code",
+            "code": code,
+            "redirect_uri": visit.redirect_uri,
+            "code_verifier": visit.verifier,
+        }
+        url, secret = discovery.token_endpoint, self._client_secret
+        if secret is None:
+            return await self._request("POST", url, {}, form | {"client_id": self._client_id})
+        pair = f"{quote(self._client_id, safe='')}:{quote(secret, safe='')}"
+        requests: dict[str, tuple[dict[str, str], dict[str, str]]] = {
+            "client_secret_basic": (
+                {"Authorization": f"Basic {b64encode(pair.encode()).decode()}"},
+                form,
+            ),
+            "client_secret_post": (
+                {},
+                form | {"client_id": self._client_id, "client_secret": secret},
+            ),
+        }
+        supported = discovery.token_endpoint_auth_methods_supported or ["client_secret_basic"]
+        methods = [request for request in requests if request in supported] or [
+            "client_secret_post"
+        ]
+        # Authelia lists both methods, but allows each client only one.
+        first, *others = sorted(methods, key=lambda each: each != self._auth_method)
+        status, response = await self._request("POST", url, *requests[first])
+        if others and response.get("error") in ("invalid_client", "unauthorized_client"):
+            status, response = await self._request("POST", url, *requests[others[0]])
+            if status == 200:
+                self._auth_method = others[0]
+        return status, response
+
+    async def _get(self, url: str) -> dict[str, Any]:
+        status, response = await self._request("GET", url, {}, None)
+        if status != 200:
+            temporary = classify_status(status) is FailureKind.TEMPORARY
+            failure = FailureKind.TEMPORARY if temporary else FailureKind.OPERATOR
+            raise SsoProviderError(f"{url} answers with status {status}.", failure)
+        return response
+
+    async def _request(
+        self,
+        method: str,
+        url: str,
+        headers: Mapping[str, str],
+        form: Mapping[str, str] | None,
+        *,
+        retry: bool = True,
+    ) -> tuple[int, dict[str, Any]]:
+        """Return the status of a request, and its JSON object; an empty one for other content."""
+        headers = {**headers, "Accept": "application/json"}
+        body = bytearray()
+        try:
+            async with (
+                self._policy.create_session(timeout=TIMEOUT) as http,
+                http.request(
+                    method, url, headers=headers, data=form, allow_redirects=False
+                ) as response,
+            ):
+                async for chunk in response.content.iter_any():
+                    body += chunk
+                    if len(body) > MAX_RESPONSE_BYTES:
+                        raise SsoProviderError(f"The answer of {url} is too long.")
+        except BlockedHostError as error:
+            raise SsoProviderError(f"{error} Add the host to allowed_hosts in [outside].") from None
+        except ClientConnectorCertificateError:
+            raise SsoProviderError(
+                f"This machine does not trust the certificate of {url}."
+            ) from None
+        except (ClientError, OSError, TimeoutError, ValueError) as error:
+            text = f"{url} does not answer ({type(error).__name__})."
+            raise SsoProviderError(text, FailureKind.TEMPORARY) from None
+        if retry and classify_status(response.status) is FailureKind.TEMPORARY:
+            wait_s = parse_retry_after(response.headers.get("Retry-After"), self._clock.wall())
+            if wait_s <= MAX_RETRY_DELAY_S:
+                await asyncio.sleep(max(wait_s, RETRY_DELAY_S))
+                return await self._request(method, url, headers, form, retry=False)
+        try:
+            return response.status, msgspec.json.decode(body, type=dict[str, Any])
+        except (ValueError, RecursionError, msgspec.DecodeError):
+            return response.status, {}
+
+
+def is_secure_url(address: str) -> bool:
+    """Return whether nobody between can read requests to an address: HTTPS, or this machine."""
+    try:
+        url = URL(address)
+        host = url.raw_host
+        if not host or not address.isprintable() or url.scheme not in ("http", "https"):
+            return False
+        return url.scheme == "https" or host == "localhost" or ip_address(host).is_loopback
+    except ValueError:
+        return False
+
+
+def _verify_signature(token: str, keys: Mapping[str, Any]) -> IdTokenClaims:
+    """Return the claims of an ID token if one of the keys has signed it. Blocks its thread."""
+    from joserfc import jwk, jws
+
+    registry = jws.JWSRegistry(algorithms=ALGORITHMS, strict_check_header=False)
+    registry.max_header_length = MAX_RESPONSE_BYTES  # Some providers put their certificates there.
+    for each in filter_signing_keys(keys):
+        try:
+            signed = jws.deserialize_compact(token, jwk.import_key(each), registry=registry)
+        except Exception:  # noqa: BLE001, S112  (another key may fit, whatever is wrong with this one)
+            continue
+        try:
+            return msgspec.json.decode(signed.payload, type=IdTokenClaims)
+        except (ValueError, msgspec.DecodeError) as error:
+            raise SsoProviderError(f"The ID token is malformed: {error}.") from None
+    raise SsoProviderError(
+        "The ID token is not signed with a key of the provider. Give the client an RSA or EC"
+        " signing key, and turn off token encryption."
+    )
+
+
+def filter_signing_keys(keys: Mapping[str, Any]) -> list[dict[str, Any]]:
+    """Return the keys of a JWK set that can check signatures of `ALGORITHMS`."""
+    try:
+        listed = msgspec.convert(keys.get("keys"), list[dict[str, Any]])
+    except msgspec.ValidationError:
+        return []
+    return [
+        each
+        for each in listed
+        if each.get("kty") in ("RSA", "EC")
+        and each.get("use", "sig") == "sig"
+        and each.get("alg", ALGORITHMS[0]) in ALGORITHMS
+    ]
+
+
+def _clean_claim(value: object) -> str:
+    return value[:200] if isinstance(value, str) else ""

@@ -1,0 +1,72 @@
+"""Classifies the errors of a token endpoint: RFC 6749 section 5.2, and providers' additions.
+
+Anybody can make Hearth redeem a made-up code, so errors that a code can cause raise no alert.
+"""
+
+import re
+from collections.abc import Mapping
+from typing import Any
+
+from hearth.core.retry import FailureKind, classify_status
+
+_ERRORS = {
+    "invalid_client": FailureKind.OPERATOR,
+    "unauthorized_client": FailureKind.OPERATOR,  # Also Keycloak's reply to a wrong secret.
+    "unsupported_grant_type": FailureKind.OPERATOR,
+    "invalid_scope": FailureKind.OPERATOR,
+    "invalid_grant": FailureKind.ITEM,
+    "invalid_request": FailureKind.ITEM,
+    "access_denied": FailureKind.ITEM,
+    "server_error": FailureKind.TEMPORARY,
+    "temporarily_unavailable": FailureKind.TEMPORARY,
+    # Google
+    "deleted_client": FailureKind.OPERATOR,
+    "disabled_client": FailureKind.OPERATOR,
+    "redirect_uri_mismatch": FailureKind.OPERATOR,
+    "admin_policy_enforced": FailureKind.ITEM,
+    "org_internal": FailureKind.ITEM,
+    "internal_failure": FailureKind.TEMPORARY,
+    "rate_limit_exceeded": FailureKind.TEMPORARY,
+    # Microsoft Entra
+    "invalid_resource": FailureKind.OPERATOR,
+    "invalid_tenant": FailureKind.OPERATOR,
+    "consent_required": FailureKind.ITEM,
+    "interaction_required": FailureKind.ITEM,
+}
+
+_ENTRA_ERRORS = {
+    "90002": "the tenant does not exist",
+    "700016": "the tenant has no application with this client_id",
+    "700025": "register the redirect URI for the platform Web",
+    "7000112": "the application is disabled",
+    "7000215": "client_secret must be the secret's value, not its ID",
+    "7000218": "client_secret is missing",
+    "7000222": "the client secret has expired",
+    "9002327": "register the redirect URI for the platform Web",
+}
+"""AADSTS codes that need the operator, whichever error carries them."""
+
+
+def classify_token_error(status: int, response: Mapping[str, Any]) -> FailureKind:
+    """Return what a reply without an ID token means."""
+    if _known_cause(response):
+        return FailureKind.OPERATOR
+    by_status = FailureKind.OPERATOR if status in (404, 410) else classify_status(status)
+    if by_status is FailureKind.TEMPORARY:
+        return by_status
+    return _ERRORS.get(str(response.get("error")), by_status)
+
+
+def describe_token_error(status: int, response: Mapping[str, Any]) -> str:
+    """Name the error of a reply. The provider's description stays out: it can quote secrets."""
+    error = str(response.get("error"))
+    name = error if re.fullmatch(r"[a-z_]{1,40}", error) else f"status {status}"
+    return f"{name} ({cause})" if (cause := _known_cause(response)) else name
+
+
+def _known_cause(response: Mapping[str, Any]) -> str | None:
+    description = str(response.get("error_description"))
+    if description.startswith("client_secret is missing"):  # Google calls it invalid_request.
+        return "client_secret is missing"
+    code = re.match(r"AADSTS(\d+)", description)
+    return _ENTRA_ERRORS.get(code[1]) if code else None

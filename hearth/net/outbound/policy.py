@@ -1,0 +1,232 @@
+"""Keeps requests to other servers away from internal hosts.
+
+People choose many addresses that Hearth sends requests to: links in messages, push services of
+their devices. `OutboundPolicy.create_session` gives the only HTTP client for such addresses.
+"""
+
+import asyncio
+import socket
+from collections.abc import Callable, Iterable
+from contextlib import suppress
+from ipaddress import IPv4Address, IPv6Address, ip_address, ip_network
+from threading import Thread
+from typing import Any
+
+from aiohttp import (
+    ClientError,
+    ClientHandlerType,
+    ClientRequest,
+    ClientResponse,
+    ClientSession,
+    DummyCookieJar,
+    TCPConnector,
+)
+from aiohttp.abc import AbstractResolver, ResolveResult
+from yarl import URL
+
+DEFAULT_PORTS = (80, 443)
+"""Ports of hosts that the operator does not name."""
+
+_GLOBAL_UNICAST = ip_network("2000::/3")
+_DOCUMENTATION = ip_network("3fff::/20")
+_RELAYS = ip_network("192.88.99.0/24")
+_COMPATIBLE = ip_network("::/96")
+_NAT64 = ip_network("64:ff9b::/96")
+
+MAX_LOOKUPS = 64
+"""Maximum host names that are looked up at the same time. Each one has a thread."""
+
+
+class BlockedHostError(ClientError):
+    """A request that Hearth does not send. The text tells the reason."""
+
+
+def is_public_address(address: str) -> bool:
+    """Return whether an IP address belongs to a host on the public internet.
+
+    IPv6 addresses that lead to an IPv4 address are judged by the IPv4 address.
+    """
+    try:
+        ip = ip_address(address)
+    except ValueError:
+        return False
+    return all(_is_global_unicast(each) for each in _effective_addresses(ip))
+
+
+def _effective_addresses(ip: IPv4Address | IPv6Address) -> tuple[IPv4Address | IPv6Address, ...]:
+    """Return the addresses that packets to `ip` reach, translated and tunnelled ones included."""
+    if isinstance(ip, IPv4Address):
+        return (ip,)
+    if ip.teredo:
+        return ip.teredo
+    inner = ip.ipv4_mapped or ip.sixtofour
+    if inner is None and (ip in _COMPATIBLE or ip in _NAT64):
+        inner = IPv4Address(int(ip) & 0xFFFFFFFF)
+    return (inner or ip,)
+
+
+def _is_global_unicast(ip: IPv4Address | IPv6Address) -> bool:
+    if not ip.is_global or ip.is_multicast:
+        return False
+    if isinstance(ip, IPv4Address):
+        return ip not in _RELAYS
+    return ip in _GLOBAL_UNICAST and ip not in _DOCUMENTATION and ip.scope_id is None
+
+
+def resolve_host(host: str) -> list[str]:
+    """Return all IP addresses of a host name. Raises OSError. Blocks its thread."""
+    try:
+        addresses = socket.getaddrinfo(
+            host, None, type=socket.SOCK_STREAM, flags=socket.AI_ADDRCONFIG
+        )
+    except UnicodeError as error:
+        raise OSError(f"{host} is not a host name") from error
+    return list(dict.fromkeys(str(address[0]) for *_, address in addresses))
+
+
+class OutboundPolicy:
+    """The hosts that Hearth sends requests to: public ones, and those that the operator allows.
+
+    `allowed` has hosts as `HOST` (with the ports 80 and 443) or `HOST:PORT`. `blocked` has domains
+    that get no requests, with all their subdomains. If there is a `proxy`, it resolves the names of
+    all hosts, and decides about them.
+    """
+
+    def __init__(
+        self,
+        allowed: Iterable[str] = (),
+        resolve_host: Callable[[str], list[str]] = resolve_host,
+        blocked: Iterable[str] = (),
+        proxy: str | None = None,
+    ) -> None:
+        self._allowed: set[tuple[str | None, int]] = set()
+        for url in (URL(f"http://{each}") for each in allowed):
+            ports = DEFAULT_PORTS if url.explicit_port is None else (url.explicit_port,)
+            self._allowed.update((url.raw_host, port) for port in ports)
+        self._resolve_host = resolve_host
+        self._lookups = 0
+        self._blocked = tuple(f".{URL(f'http://{each}').raw_host}" for each in blocked)
+        self._proxy = None if proxy is None else URL(proxy)
+
+    def create_session(
+        self, *, connections: int = 100, dns_ttl_s: int = 10, **options: Any
+    ) -> ClientSession:
+        """Return an HTTP client that refuses other hosts with `BlockedHostError`, after redirects
+        too.
+
+        The client keeps no cookies, and the addresses of names for `dns_ttl_s` seconds. It opens at
+        most so many `connections`; 0 means no limit. `options` are those of ClientSession.
+        """
+        return ClientSession(
+            connector=TCPConnector(
+                resolver=_Resolver(self), limit=connections, ttl_dns_cache=dns_ttl_s
+            ),
+            middlewares=(self._check_request,),
+            cookie_jar=DummyCookieJar(),
+            proxy=self._proxy,
+            **options,
+        )
+
+    def is_allowlisted(self, url: URL) -> bool:
+        """Return whether the operator has named the host of a URL."""
+        return (url.raw_host, url.port) in self._allowed
+
+    def check_url(self, url: URL) -> None:
+        """Raise `BlockedHostError` if the URL alone is reason enough.
+
+        Names are checked when resolved.
+        """
+        host, port = url.raw_host, url.port
+        if url.scheme not in ("http", "https") or not host:
+            raise BlockedHostError("Only http:// and https:// URLs are allowed.")
+        if f".{host.rstrip('.')}".endswith(self._blocked):
+            raise BlockedHostError(f"The operator refuses {host}.")
+        if (host, port) in self._allowed:
+            return
+        if port not in DEFAULT_PORTS:
+            raise BlockedHostError(f"Port {port} is not allowed.")
+        if _is_numeric(host) and not is_public_address(host):
+            raise BlockedHostError(f"{host} is not a public address.")
+
+    async def resolve(self, host: str, port: int) -> list[str]:
+        """Return the IP addresses of a host; `BlockedHostError` if one of them is internal."""
+        addresses = await self._resolve_in_thread(host)
+        if self._proxy is not None and (host, port) == (self._proxy.raw_host, self._proxy.port):
+            return addresses
+        if (host, port) not in self._allowed and not all(map(is_public_address, addresses)):
+            raise BlockedHostError(f"{host} has an address that is not public.")
+        return addresses
+
+    def _resolve_in_thread(self, host: str) -> asyncio.Future[list[str]]:
+        """Look up a host in a thread of its own.
+
+        The threads of an executor would delay the end of the process until a slow name server
+        answers, and its other work too.
+        """
+        loop = asyncio.get_running_loop()
+        future: asyncio.Future[list[str]] = loop.create_future()
+        if self._lookups >= MAX_LOOKUPS:
+            future.set_exception(OSError("too many host names are being looked up"))
+            return future
+        self._lookups += 1
+
+        def set_result(addresses: list[str], error: Exception | None) -> None:
+            self._lookups -= 1
+            if future.done():
+                return  # The caller has given up.
+            if error is None:
+                future.set_result(addresses)
+            else:
+                future.set_exception(error)
+
+        def work() -> None:
+            addresses: list[str] = []
+            failure: Exception | None = None
+            try:
+                addresses = self._resolve_host(host)
+            except Exception as error:  # noqa: BLE001  (the caller gets it)
+                failure = error
+            with suppress(RuntimeError):  # The loop may have ended.
+                loop.call_soon_threadsafe(set_result, addresses, failure)
+
+        Thread(target=work, name="dns", daemon=True).start()
+        return future
+
+    async def _check_request(
+        self, request: ClientRequest, send: ClientHandlerType
+    ) -> ClientResponse:
+        self.check_url(request.url)
+        return await send(request)
+
+
+class _Resolver(AbstractResolver):
+    """Gives aiohttp the checked addresses, so that nothing is resolved a second time."""
+
+    def __init__(self, policy: OutboundPolicy) -> None:
+        self._policy = policy
+
+    async def resolve(
+        self, host: str, port: int = 0, family: socket.AddressFamily = socket.AF_UNSPEC
+    ) -> list[ResolveResult]:
+        return [
+            ResolveResult(
+                hostname=host,
+                host=address,
+                port=port,
+                family=socket.AF_INET6 if ":" in address else socket.AF_INET,
+                proto=0,
+                flags=socket.AI_NUMERICHOST | socket.AI_NUMERICSERV,
+            )
+            for address in await self._policy.resolve(host, port)
+        ]
+
+    async def close(self) -> None:
+        pass
+
+
+def _is_numeric(host: str) -> bool:
+    """Return whether a host is an IP address, or a short form of one such as `127.1`.
+
+    aiohttp does not resolve such hosts, so nothing else checks them.
+    """
+    return ":" in host or host.replace(".", "").isdigit()

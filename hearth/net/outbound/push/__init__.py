@@ -1,0 +1,1 @@
+"""Web Push and FCM delivery, which runs in a separate process."""

@@ -1,0 +1,59 @@
+"""The content of a notification on its way to a device, in a form that fits into a push."""
+
+from typing import Any, Literal
+
+from hearth.core.i18n.negotiation import get_translations
+from hearth.core.notifications.push.ports import Notification
+from hearth.core.serialization import encode
+from hearth.core.text.unicode import truncate
+
+TextPolicy = Literal["always", "encrypted", "never"]
+"""The operator's rule for names and message text in notifications."""
+
+MAX_TITLE_LENGTH = 200
+"""Maximum length of a title. Every character takes at most 6 bytes in JSON."""
+
+
+def redact_notification(notification: Notification) -> tuple[str, str]:
+    """Return a title and a body that tell neither names nor text."""
+    if notification.kind == "test":
+        return notification.title, notification.body
+    return get_translations(notification.language).notifications.hidden[notification.kind], ""
+
+
+def build_web_push_payload(
+    notification: Notification, origin: str, max_bytes: int, *, text: bool = True
+) -> bytes:
+    """Return a notification in the form of declarative Web Push, as JSON of exactly `max_bytes`.
+
+    Safari shows this form by itself, and the service worker of the web client reads it in other
+    browsers. JSON may end in spaces, so all notifications are equally long, and their length tells
+    nothing. A long text is cut.
+    """
+    title, body = (
+        (notification.title, notification.body) if text else redact_notification(notification)
+    )
+    fields: dict[str, Any] = {
+        "title": truncate(title, MAX_TITLE_LENGTH),
+        "body": body,
+        "navigate": origin + notification.path,
+        "tag": notification.tag,
+        "silent": notification.silent,
+        "timestamp": notification.at_ms,
+        "data": {"kind": notification.kind},
+    }
+    if notification.dismiss:
+        fields["data"]["dismiss"] = dict(notification.dismiss)
+    if notification.icon and text:
+        fields["icon"] = origin + notification.icon
+    content = {"web_push": 8030, "notification": fields, "app_badge": notification.badge}
+    payload = encode(content)
+    while len(payload) > max_bytes and body:
+        # Characters take one to six bytes here.
+        surplus = (len(payload) - max_bytes) / len(encode(body))
+        body = truncate(body, max(0, len(body) - int(len(body) * surplus) - 1))
+        fields["body"] = f"{body.rstrip()}…" if body else ""
+        payload = encode(content)
+    if len(payload) > max_bytes and fields["data"].pop("dismiss", None):
+        payload = encode(content)
+    return payload.ljust(max_bytes)

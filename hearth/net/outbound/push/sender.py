@@ -1,0 +1,165 @@
+"""Sends notifications through a process of its own, so that encryption never delays chat.
+
+The process (`sender_process`) starts with the first notification. If it ends, the outbox sends open
+notifications again through a new one, as after a network error.
+"""
+
+import asyncio
+import logging
+import os
+import socket
+import sys
+from asyncio.subprocess import DEVNULL, Process
+from collections.abc import Callable
+from contextlib import ExitStack, suppress
+from itertools import count
+
+from hearth.core.notifications.push.errors import DELIVERY_ERRORS
+from hearth.core.notifications.push.ports import DeliveryResult, Device, Notification
+from hearth.net.outbound.push.ipc import (
+    RESPONSE_DECODER,
+    FrameBatcher,
+    PushRequest,
+    PushSenderConfig,
+    encode_frame,
+    read_frame,
+)
+
+logger = logging.getLogger(__name__)
+
+RESTART_DELAY_S = 2.0
+"""Time between the end of a process and the next start. The outbox waits longer than this."""
+
+WATCHDOG_INTERVAL_S = 1.0
+MAX_SILENT_CHECKS = 25
+"""Seconds without any answer after which a process is killed. Push services have 10 seconds."""
+
+
+class PushSender:
+    """The way to all push services. `get_config` returns the settings when a process starts."""
+
+    def __init__(self, get_config: Callable[[], PushSenderConfig]) -> None:
+        self._get_config = get_config
+        self._pending: dict[int, asyncio.Future[DeliveryResult]] = {}
+        self._request_ids = count(1)
+        self._batch = FrameBatcher(self._write)
+        self._startup_buffer: list[bytes] = []
+        """Orders for a process that is still starting."""
+        self._writer: asyncio.StreamWriter | None = None
+        self._task: asyncio.Task[None] | None = None
+        self._silent_checks = 0
+        self._start_at = 0.0
+        self._closed = False
+
+    async def send(self, device: Device, notification: Notification) -> DeliveryResult:
+        """Send a notification to one device."""
+        loop = asyncio.get_running_loop()
+        wait_s = self._start_at - loop.time()
+        if self._closed or wait_s > 0:
+            return _retry_later(wait_s)
+        request_id = next(self._request_ids)
+        request = encode_frame(PushRequest(request_id, device, notification))
+        future = self._pending[request_id] = loop.create_future()
+        if self._task is None:
+            self._task = loop.create_task(self._run(), name="push-process")
+        self._batch.add(request)
+        try:
+            return await future
+        finally:
+            self._pending.pop(request_id, None)
+
+    def _write(self, frames: bytes) -> None:
+        if self._writer is None:
+            if self._task is not None:
+                self._startup_buffer.append(frames)
+        elif not self._writer.is_closing():  # uvloop raises an error for a closed socket.
+            self._writer.write(frames)
+
+    async def _run(self) -> None:
+        """Run one process until it ends. Its open notifications are sent again later."""
+        loop = asyncio.get_running_loop()
+        try:
+            await self._run_process()
+        except OSError as error:
+            logger.error("push process did not start reason=%s", error)
+        except Exception:
+            logger.exception("push process failed")
+        finally:
+            self._writer = self._task = None
+            self._startup_buffer.clear()
+            self._start_at = loop.time() + RESTART_DELAY_S
+            for future in self._pending.values():
+                if not future.done():
+                    future.set_result(_retry_later(RESTART_DELAY_S))
+
+    async def _run_process(self) -> None:
+        with ExitStack() as stack:
+            parent_sock, child_sock = socket.socketpair()
+            for sock in (parent_sock, child_sock):
+                stack.callback(sock.close)
+                sock.setblocking(False)
+            argv = [
+                sys.executable,
+                "-m",
+                "hearth.net.outbound.push.sender_process",
+                str(os.getpid()),
+            ]
+            process = await asyncio.create_subprocess_exec(
+                *argv, stdin=child_sock.fileno(), stdout=DEVNULL
+            )
+            child_sock.close()
+            watchdog = None
+            try:
+                reader, writer = await asyncio.open_connection(sock=parent_sock)
+                stack.callback(writer.transport.abort)
+                writer.write(encode_frame(self._get_config()) + b"".join(self._startup_buffer))
+                self._startup_buffer.clear()
+                self._writer, self._silent_checks = writer, 0
+                logger.info("push process started pid=%d", process.pid)
+                watchdog = asyncio.create_task(self._watchdog(process))
+                while True:
+                    self._handle_response(await read_frame(reader))
+            except (EOFError, ConnectionError):
+                pass
+            finally:
+                self._writer = None
+                if watchdog is not None:
+                    watchdog.cancel()
+                with suppress(ProcessLookupError):
+                    process.kill()
+                code = await process.wait()
+                if not self._closed:
+                    logger.error("push process ended code=%d", code)
+
+    def _handle_response(self, data: bytes) -> None:
+        self._silent_checks = 0
+        response = RESPONSE_DECODER.decode(data)
+        future = self._pending.get(response.number)
+        if future is not None and not future.done():
+            future.set_result(response.sent)
+
+    async def _watchdog(self, process: Process) -> None:
+        """Kill a process that answers nothing.
+
+        Turns of this event loop are counted, not seconds. If this process was suspended itself, it
+        does not blame the other one.
+        """
+        while self._silent_checks <= MAX_SILENT_CHECKS:
+            await asyncio.sleep(WATCHDOG_INTERVAL_S)
+            self._silent_checks = self._silent_checks + 1 if self._pending else 0
+        logger.error("push process is stuck pid=%d", process.pid)
+        with suppress(ProcessLookupError):
+            process.kill()
+
+    async def close(self) -> None:
+        """End the process. The outbox has waited for running requests before."""
+        self._closed = True
+        if self._task is not None:
+            self._task.cancel()
+            await asyncio.wait([self._task])
+
+
+def _retry_later(wait_s: float) -> DeliveryResult:
+    return DeliveryResult(
+        result="later", wait_s=max(wait_s, 0.0), reason=DELIVERY_ERRORS["unreachable"]
+    )

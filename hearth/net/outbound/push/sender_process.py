@@ -1,0 +1,118 @@
+"""The process that sends notifications: `python -m hearth.net.outbound.push.sender_process PID`.
+
+`hearth.net.outbound.push.sender` starts it. PID is the server's process, and standard input is the
+socket to it. Secrets arrive through this socket only. The process ends with the socket, and ignores
+signals, so that the server can finish its requests first.
+"""
+
+import asyncio
+import faulthandler
+import logging
+import os
+import signal
+import socket
+import sys
+from asyncio import StreamReader, StreamWriter
+from contextlib import suppress
+
+from msgspec import Struct
+
+from hearth.core.notifications.push.errors import DELIVERY_ERRORS
+from hearth.core.notifications.push.ports import DeliveryResult, PushTransport
+from hearth.net.outbound.policy import OutboundPolicy
+from hearth.net.outbound.push.client import PushHttpClient
+from hearth.net.outbound.push.fcm import FcmTransport
+from hearth.net.outbound.push.ipc import (
+    CONFIG_DECODER,
+    REQUEST_DECODER,
+    FrameBatcher,
+    PushRequest,
+    PushResponse,
+    PushSenderConfig,
+    encode_frame,
+    read_frame,
+)
+from hearth.net.outbound.push.web_push import WebPushTransport
+from hearth.runtime.settings import RuntimeSettings
+from hearth.util import logs
+from hearth.util.clock import SystemClock
+from hearth.util.loop import run_loop
+from hearth.util.parent_process import exit_with_parent
+
+logger = logging.getLogger(__name__)
+
+NICENESS = 10
+"""Chat gets about nine times as much processor time as notifications, if both need one core."""
+
+
+class SenderContext(Struct):
+    """The parts of a runtime that sending needs."""
+
+    settings: RuntimeSettings
+    clock: SystemClock
+
+
+def _create_transports(
+    config: PushSenderConfig, client: PushHttpClient
+) -> dict[str, PushTransport]:
+    context = SenderContext(RuntimeSettings(key=config.key, origin=config.origin), SystemClock())
+    web_push = WebPushTransport(context, client, config.contact, config.text)
+    transports: dict[str, PushTransport] = {"web_push": web_push, "unified_push": web_push}
+    if config.account is not None:
+        transports["gcm"] = FcmTransport(context, client, config.account, config.text)
+    return transports
+
+
+async def serve(sock: socket.socket) -> None:
+    """Send notifications until the socket ends."""
+    reader, writer = await asyncio.open_connection(sock=sock)
+    try:
+        await _handle_requests(reader, writer)
+    except (EOFError, ConnectionError):
+        pass  # The server has ended.
+    finally:
+        writer.close()
+
+
+async def _handle_requests(reader: StreamReader, writer: StreamWriter) -> None:
+    config = CONFIG_DECODER.decode(await read_frame(reader))
+    logging.getLogger("hearth").setLevel(config.level)
+    client = PushHttpClient(OutboundPolicy(config.allowed_hosts, proxy=config.proxy), SystemClock())
+    transports, responses = _create_transports(config, client), FrameBatcher(writer.write)
+    tasks: set[asyncio.Task[None]] = set()
+
+    async def send(request: PushRequest) -> None:
+        try:
+            result = await transports[request.device.way].send(request.device, request.notice)
+        except Exception:
+            logger.exception("way failed way=%s device=%d", request.device.way, request.device.id)
+            result = DeliveryResult(result="refused", reason=DELIVERY_ERRORS["server_error"])
+        responses.add(encode_frame(PushResponse(request.number, result)))
+
+    try:
+        while True:
+            task = asyncio.create_task(send(REQUEST_DECODER.decode(await read_frame(reader))))
+            tasks.add(task)
+            task.add_done_callback(tasks.discard)
+    finally:
+        await client.close()
+
+
+def main() -> None:
+    """Run until the server ends the process."""
+    for signum in (signal.SIGTERM, signal.SIGINT, signal.SIGHUP):
+        signal.signal(signum, signal.SIG_IGN)
+    faulthandler.enable()
+    # The server could die without closing the socket.
+    if not exit_with_parent(int(sys.argv[1])):
+        return
+    with suppress(OSError):  # Some containers forbid it.
+        os.nice(NICENESS)
+    logs.setup("info")
+    sock = socket.socket(fileno=0)
+    sock.setblocking(False)
+    run_loop(serve(sock))
+
+
+if __name__ == "__main__":
+    main()

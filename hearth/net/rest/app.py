@@ -1,0 +1,456 @@
+"""Answers HTTP requests: finds the part of the server that each path belongs to."""
+
+import asyncio
+import hmac
+import logging
+import re
+from collections.abc import Awaitable, Callable, Mapping
+from functools import partial
+from typing import Any
+
+from aiohttp import StreamReader, web
+from aiohttp.abc import AbstractStreamWriter
+from aiohttp.hdrs import HOST
+from aiohttp.http import RawRequestMessage
+from aiohttp.http_exceptions import HttpProcessingError
+from aiohttp.web_protocol import RequestHandler
+from msgspec.structs import replace
+
+from hearth.actions.messages.files.attachments import upload_reader
+from hearth.actions.messages.files.direct_uploads import ingest_upload
+from hearth.core.errors import (
+    BODY_TOO_LARGE,
+    INTERNAL,
+    INVALID_JSON,
+    ROUTE_NOT_FOUND,
+    SHUTTING_DOWN,
+    UNAUTHORIZED,
+    ApiError,
+    rate_limited,
+)
+from hearth.core.operations import (
+    ANONYMOUS,
+    OPERATIONS,
+    FileDownload,
+    OperationResult,
+    PngImage,
+    Principal,
+)
+from hearth.core.serialization import encode
+from hearth.net.gateway.connection import Gateway, GatewayConnection
+from hearth.net.gateway.websocket.handshake import parse_handshake, upgrade_connection
+from hearth.net.proxies import FORWARDED_FOR, TrustedProxies, is_local, normalize_ip, rate_limit_key
+from hearth.net.rest import oauth, qr, unsubscribe
+from hearth.net.rest.api import API_PATH, RestApi, Route, header_text
+from hearth.net.rest.bodies import Request
+from hearth.net.rest.fast_connection import PendingResponse
+from hearth.net.rest.fast_parser import FastRequest, parse_fast_request
+from hearth.net.rest.files import FileRoutes, png_response
+from hearth.net.rest.http_server import ConnectionLimiter
+from hearth.net.rest.reference import DOCUMENT_PATHS, cached_document
+from hearth.net.rest.request_log import record_failed_request
+from hearth.net.rest.responses import ApiResponse, error_response, parse_headers, rate_limit_headers
+from hearth.net.rest.static import DIST, SHARE_PATH, StaticRoutes
+from hearth.net.rest.trust_page import TrustPage
+from hearth.net.voice.protocol import VoiceClientInfo
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.runtime import Runtime
+from hearth.util.addresses import local_ipv4
+from hearth.util.metrics import CONTENT_TYPE, Metrics
+
+logger = logging.getLogger(__name__)
+
+
+class _InvalidHttpFilter(logging.Filter):
+    """Logs invalid HTTP in one line. aiohttp would log an error, a traceback and the address.
+
+    A client that disconnects during its request is not logged.
+    """
+
+    def filter(self, record: logging.LogRecord) -> bool:
+        error = record.exc_info[1] if record.exc_info else None
+        if isinstance(error, HttpProcessingError):
+            record.msg, record.args = "not HTTP error=%s", (type(error).__name__,)
+            record.levelno, record.levelname = logging.INFO, "INFO"
+            record.exc_info = None
+        return not isinstance(error, ConnectionError)
+
+
+http_logger = logging.getLogger(f"{__name__}.http")
+"""The logger of `web.Server`."""
+
+http_logger.addFilter(_InvalidHttpFilter())
+
+SETUP_PATH = "/setup"
+"""The path of the setup page, and of its requests."""
+
+MAX_BODY_BYTES = 1024 * 1024
+CONNECTION_RETRY_AFTER_S = 5.0
+"""Time to wait for an address with too many gateway connections."""
+
+VoiceProtocolFactory = Callable[
+    [asyncio.Transport, VoiceClientInfo, Callable[[], None]], asyncio.Protocol
+]
+"""Returns the protocol of a connection to the voice gateway.
+
+It gets the transport, the client, and a function to call when the connection ends.
+"""
+
+ROLES = ("gateway", "rest", "voice", "jobs")
+"""The roles of nodes, which `/readyz?role=` accepts."""
+
+
+class HttpApp:
+    """The HTTP server of one process.
+
+    `count` counts the request of a user against the limit over all operations. `limiter` has the
+    gateway's connections by address. `unready` returns why the server should get no requests now,
+    or None. `report` returns the metrics of the whole server, and `metrics_token` opens them to
+    other machines.
+    """
+
+    def __init__(
+        self,
+        runtime: Runtime,
+        gateway: Gateway,
+        *,
+        public_url: str | None,
+        count: Callable[[Principal], None],
+        proxies: TrustedProxies,
+        limiter: ConnectionLimiter,
+        metrics: Metrics,
+        report: Callable[[], Awaitable[str]],
+        unready: Callable[[], Awaitable[str | None]],
+        metrics_token: str | None = None,
+        has_clients: bool = True,
+    ) -> None:
+        self.runtime = runtime
+        self.gateway = gateway
+        self.metrics = metrics
+        self.closing = False
+        self.draining = False
+        """Whether each response is the last one on its connection."""
+        self.voice: VoiceProtocolFactory | None = None
+        """Makes the connections to the voice gateway, once the address for media is known."""
+        self.voice_ip = ""
+        """The address for bots' media. If empty, it is the address that the bot connected to."""
+        self.same_address = True
+        """Whether a bot's media must come from the address of its gateway connection."""
+        self._proxies = proxies
+        self._limiter = limiter
+        self._metrics_token = metrics_token
+        self._report = report
+        self._unready = unready
+        self.trust = TrustPage()
+        self.setup: Callable[[web.BaseRequest], Awaitable[web.Response]] | None = None
+        """Answers the setup page while a new server has one."""
+        bucket = None if runtime.files.presigner is None else runtime.files.presigner.origin
+        self._static = StaticRoutes(DIST if has_clients else None, bucket=bucket)
+        gateway.on_close = limiter.release
+        self._public_url = public_url
+        self._api = RestApi(runtime, count, self.client_ip, self.gateway_url)
+        self._files = FileRoutes(runtime)
+        self._urls: dict[str, str] = {}
+
+    def create_request(
+        self,
+        message: RawRequestMessage,
+        payload: StreamReader,
+        protocol: RequestHandler,
+        writer: AbstractStreamWriter,
+        task: asyncio.Task[None],
+    ) -> web.BaseRequest:
+        """Return a request with Hearth's limit for bodies. This is the request factory of
+        `web.Server`.
+        """
+        return web.BaseRequest(
+            message,
+            payload,
+            protocol,
+            writer,
+            task,
+            task.get_loop(),
+            client_max_size=MAX_BODY_BYTES,
+        )
+
+    async def handle(self, request: web.BaseRequest) -> web.StreamResponse:
+        """Answer one request. This is the handler of `web.Server`."""
+        now = self.runtime.clock.now
+        start = now()
+        response, name = await self._route(request)
+        if isinstance(response, ApiResponse):
+            response.closes_connection |= self.draining
+            response = response.to_aiohttp(request)
+        elif self.draining and not response.prepared:
+            response.force_close()
+        self.metrics.record_request(name, response.status, now() - start)
+        return response
+
+    async def _route(
+        self, request: web.BaseRequest
+    ) -> tuple[ApiResponse | web.StreamResponse, str]:
+        """Return the response, and the name under which the request is counted."""
+        path = request.path
+        name = "other"
+        try:
+            matched = API_PATH.match(path)
+            if matched is not None:
+                if matched[2] in DOCUMENT_PATHS and request.method in ("GET", "HEAD"):
+                    return cached_document(matched[2]).respond(request), name
+                if oauth.is_browser(matched[2], request):
+                    return oauth.redirect_to_page(request), name
+                if self.closing:
+                    raise ApiError(SHUTTING_DOWN)
+                if request.method == "OPTIONS":
+                    method = request.headers.get("Access-Control-Request-Method", "OPTIONS")
+                    route = self._api.route(method, path)
+                    if route.allows_cors:
+                        return oauth.preflight(route.operation), name
+                route = self._api.route(request.method, path)
+                return await self._handle_api_request(request, route), route.operation.name
+            if path in _GATEWAY_PATHS:
+                return self._upgrade_gateway(request), "gateway"
+            if path in ("/voice", "/voice/") and self.voice is not None:
+                return self._upgrade_voice(request, self.voice), "voice"
+            if path == "/healthz":
+                return ApiResponse(200, b'{"status":"ok"}'), name
+            if path == oauth.DISCOVERY_PATH:
+                return oauth.discovery_response(self.runtime), name
+            if path == "/readyz":
+                return await self._handle_readyz(request.query.get("role")), name
+            if path == "/metrics":
+                return await self._handle_metrics(request), name
+            if path.startswith("/upload/") and request.method in ("PUT", "POST"):
+                return await self._handle_upload(request, path.removeprefix("/upload/")), "upload"
+            if path.startswith(("/cdn/", "/media/")) and request.method in ("GET", "HEAD"):
+                return await self._files.respond(request, path.split("/", 2)[2]), "file"
+            if path.startswith(unsubscribe.PREFIX) and request.method in ("GET", "HEAD", "POST"):
+                return await unsubscribe.respond(self.runtime, request), "unsubscribe"
+            if path == SETUP_PATH and request.method == "POST" and self.setup is not None:
+                return await self.setup(request), "setup"
+            if path == SHARE_PATH and request.method == "POST":
+                return web.Response(status=303, headers={"Location": "/"}), "share"
+            if request.method in ("GET", "HEAD"):
+                page = self.page(path, request)
+                if page is not None:
+                    return page, name
+            raise ApiError(ROUTE_NOT_FOUND)
+        except Exception as error:  # noqa: BLE001 - it is logged
+            return await self._handle_error(request, error), name
+
+    async def _handle_error(self, request: Request, error: Exception) -> ApiResponse:
+        """Return the answer to a request that has failed. Log errors that are not the client's."""
+        if isinstance(error, ConnectionError):
+            raise error
+        wall = self.runtime.clock.wall
+        if isinstance(error, web.HTTPRequestEntityTooLarge):
+            error = ApiError(BODY_TOO_LARGE)
+        if isinstance(error, ApiError):
+            await record_failed_request(self.runtime, request, error)
+            return error_response(error, wall())
+        if isinstance(error, web.RequestPayloadError) and not isinstance(request, FastRequest):
+            # Chunks or a Content-Encoding are invalid, so nothing after them can be read.
+            request.content.feed_eof()
+            return replace(error_response(ApiError(INVALID_JSON), wall()), closes_connection=True)
+        route = _redact_path(request.path)
+        logger.error("call failed method=%s route=%s", request.method, route, exc_info=error)
+        return error_response(ApiError(INTERNAL), wall())
+
+    def page(self, path: str, request: web.BaseRequest) -> web.Response | None:
+        """Return a file of the web client, or one that its pages show. Return None for others."""
+        if path.startswith(qr.PREFIX):
+            return qr.respond(path, self.runtime.settings.origin, self.trust)
+        page = self.trust.respond(path)
+        return self._static.respond(path, request.headers) if page is None else page
+
+    def client_ip(self, request: Request) -> str:
+        """Return the address of the client, or "" for a Unix socket."""
+        return self._proxies.client_ip(normalize_ip(request.remote), request.headers)
+
+    # The API
+
+    def try_fast_path(self, data: bytes, peer: str, scheme: str) -> PendingResponse | None:
+        """Return the call that `data` asks for, if it is an ordinary one with JSON as its reply.
+
+        This is `HttpServer.fast_path`. `handle` answers all others.
+        """
+        request = parse_fast_request(data, peer, scheme)
+        if request is None or self.closing:
+            return None
+        try:
+            route = self._api.route(request.method, request.path)
+        except ApiError:
+            return None
+        return self._handle_fast_request(request, route) if route.is_json else None
+
+    async def _handle_fast_request(self, request: FastRequest, route: Route) -> ApiResponse:
+        api, now = self._api, self.runtime.clock.now
+        start = now()
+        try:
+            response = api.build_response(route, await api.call(request, route))
+        except Exception as error:  # noqa: BLE001 - it is logged
+            response = await self._handle_error(request, error)
+        if route.allows_cors:
+            oauth.add_cors_headers(response)
+        response.closes_connection = self.draining
+        self.metrics.record_request(route.operation.name, response.status, now() - start)
+        return response
+
+    async def _handle_api_request(
+        self, request: web.BaseRequest, route: Route
+    ) -> ApiResponse | web.StreamResponse:
+        try:
+            response = await self._render_result(
+                request, route, await self._api.call(request, route)
+            )
+        except Exception as error:  # noqa: BLE001 - it is logged
+            response = await self._handle_error(request, error)
+        if route.allows_cors:
+            oauth.add_cors_headers(response)
+        return response
+
+    async def _render_result(
+        self, request: web.BaseRequest, route: Route, result: OperationResult
+    ) -> ApiResponse | web.StreamResponse:
+        """Return the response with a reply of any kind."""
+        value = result.value
+        if route.is_json or not isinstance(value, FileDownload | PngImage | str):
+            return self._api.build_response(route, result)
+        headers = parse_headers(rate_limit_headers(result.limit, self.runtime.clock.wall()))
+        if isinstance(value, FileDownload):
+            return await self._files.download(request, value, headers)
+        if isinstance(value, PngImage):
+            return png_response(value, headers)
+        return web.Response(text=value, content_type=route.operation.text_type, headers=headers)
+
+    async def _handle_upload(self, request: web.BaseRequest, name: str) -> web.Response:
+        """Store the bytes of an announced file. POST says that they are in the bucket."""
+        if request.method == "POST":
+            await ingest_upload(self.runtime, name)
+            return web.Response(status=200)
+        params = {"upload_filename": name, "address": rate_limit_key(self.client_ip(request))}
+        read = upload_reader(self.runtime, name, request.content.iter_any())
+        await dispatch(self.runtime, OPERATIONS["put_upload"], ANONYMOUS, params, read=read)
+        return web.Response(status=200)
+
+    # The gateway
+
+    def gateway_url(self, request: Request) -> str:
+        """Return the URL of the gateway for this caller, without a query."""
+        return self._gateway_url(
+            normalize_ip(request.remote), request.headers, request.scheme, request.host
+        )
+
+    def _gateway_url(self, peer: str, headers: Mapping[str, str], scheme: str, host: str) -> str:
+        origin = self._public_url or self._proxies.origin(peer, headers, scheme, host)
+        url = self._urls.get(origin)
+        if url is None:
+            if len(self._urls) > 1000:
+                self._urls.clear()
+            url = self._urls[origin] = "ws" + origin.removeprefix("http").rstrip("/") + "/gateway"
+        return url
+
+    def upgrade(self, transport: asyncio.Transport, data: bytes) -> bool:
+        """Begin a gateway connection if `data` is an ordinary handshake; return whether it is.
+
+        This is `HttpServer.upgrade`. `_upgrade_gateway` answers all others, and refuses what is
+        invalid.
+        """
+        if not data.startswith(b"GET /gateway"):
+            return False
+        start = self.runtime.clock.now()
+        handshake = parse_handshake(data)
+        if handshake is None or handshake.path not in _GATEWAY_PATHS:
+            return False
+        name: Any = transport.get_extra_info("peername")
+        peer = normalize_ip(name[0]) if isinstance(name, tuple) else ""  # pyright: ignore[reportUnknownArgumentType]
+        address = self._proxies.client_ip(peer, handshake.headers)
+        if not self._limiter.has_capacity(address):
+            return False
+        scheme = "http" if transport.get_extra_info("sslcontext") is None else "https"
+        url = self._gateway_url(peer, handshake.headers, scheme, handshake.headers[HOST])
+        try:
+            handshake.accept(transport, partial(self._connect, handshake.query, url, address))
+        except Exception:
+            logger.exception("handshake failed")
+        self.metrics.record_request("gateway", 101, self.runtime.clock.now() - start)
+        return True
+
+    def _upgrade_gateway(self, request: web.BaseRequest) -> web.StreamResponse:
+        address = self.client_ip(request)
+        if not self._limiter.has_capacity(address):
+            raise rate_limited(CONNECTION_RETRY_AFTER_S)
+        query, url = dict(request.query), self.gateway_url(request)
+        return upgrade_connection(request, partial(self._connect, query, url, address))
+
+    def _connect(
+        self,
+        query: dict[str, str],
+        url: str,
+        address: str,
+        transport: asyncio.Transport,
+        response: bytes = b"",
+    ) -> GatewayConnection:
+        key = self._limiter.acquire(address) or ""
+        return GatewayConnection(self.gateway, transport, query, url, key, response)
+
+    def _upgrade_voice(
+        self, request: web.BaseRequest, factory: VoiceProtocolFactory
+    ) -> web.StreamResponse:
+        address = self.client_ip(request)
+        if not self._limiter.has_capacity(address):
+            raise rate_limited(CONNECTION_RETRY_AFTER_S)
+        ip = normalize_ip(address) if self.same_address else ""
+        media_ip = self.voice_ip or self._local_ip(request)
+        agent = request.headers.get("User-Agent", "").encode("ascii", "ignore").decode()
+        caller = VoiceClientInfo(ip, media_ip, agent)
+
+        def connect(transport: asyncio.Transport) -> asyncio.Protocol:
+            key = self._limiter.acquire(address) or ""
+            return factory(transport, caller, partial(self._limiter.release, key))
+
+        return upgrade_connection(request, connect)
+
+    def _local_ip(self, request: web.BaseRequest) -> str:
+        """Return the IPv4 address of this machine that the client connected to, if it is known."""
+        transport = request.transport
+        name: Any = None if transport is None else transport.get_extra_info("sockname")
+        host = normalize_ip(name[0]) if isinstance(name, tuple) and name else ""  # pyright: ignore[reportUnknownArgumentType]
+        by_proxy = self._proxies.trusts(normalize_ip(request.remote))
+        return host if "." in host and not by_proxy else local_ipv4()
+
+    # Requests of machines
+
+    async def _handle_readyz(self, role: str | None) -> ApiResponse:
+        if role is not None and role not in ROLES:
+            return ApiResponse(400, encode({"status": "unknown role", "roles": ROLES}))
+        reason = "draining" if self.closing else await self._unready()
+        if reason is None:
+            return ApiResponse(200, b'{"status":"ready"}')
+        return ApiResponse(503, encode({"status": reason}))
+
+    async def _handle_metrics(self, request: web.BaseRequest) -> web.Response:
+        """Return the metrics, to callers with the token and to direct callers on this machine."""
+        token = self._metrics_token
+        authorization = header_text(request, "Authorization").encode()
+        has_token = token is not None and hmac.compare_digest(
+            authorization, f"Bearer {token}".encode()
+        )
+        if not has_token and (
+            not is_local(normalize_ip(request.remote))
+            or any(name in request.headers for name in _PROXY_HEADERS)
+        ):
+            raise ApiError(UNAUTHORIZED)
+        text = (await self._report()).encode()
+        return web.Response(body=text, headers={"Content-Type": CONTENT_TYPE})
+
+
+_GATEWAY_PATHS = "/gateway", "/gateway/"
+
+_PROXY_HEADERS = (FORWARDED_FOR, "Forwarded", "Via", "X-Real-IP")
+"""Headers that proxies add to requests."""
+
+
+def _redact_path(path: str) -> str:
+    """Return a path without IDs and tokens, for the log."""
+    return re.sub(r"[\w.-]{40,}|\d{6,}", "#", path)

@@ -1,0 +1,418 @@
+"""Limits HTTP connections: their number per address, and the time that slow ones may take.
+
+This file uses further private parts of aiohttp beside those in net/gateway/websocket/handshake.py:
+`transport`, `_current_request`, `_request_count`, `_paused`, `_messages`, `_waiter` and
+`_next_keepalive_close_time`. tests/integration/rest/test_slow_clients.py and tests/sfu/test_tcp.py
+check that they still work.
+"""
+
+import asyncio
+import logging
+import math
+from collections import Counter
+from collections.abc import Callable, Iterable
+from functools import partial
+from typing import Any, cast
+
+from aiohttp import web
+from aiohttp.web_protocol import RequestHandler
+
+from hearth.net.proxies import normalize_ip, rate_limit_key
+from hearth.net.rest.fast_connection import (
+    KEEPALIVE_TIMEOUT_S,
+    WRITE_TIMEOUT_FACTOR,
+    FastConnection,
+    FastPathHandler,
+    is_readable,
+)
+from hearth.net.rest.fast_parser import API_PREFIXES, RequestTracker
+from hearth.util.shared_counters import SharedCounter
+
+logger = logging.getLogger(__name__)
+
+DRAIN_POLL_INTERVAL_S = 0.05
+"""Interval at which a server that stops looks for unused connections."""
+
+FAST_PATH_STREAK = 16
+"""Consecutive API calls after which a connection leaves aiohttp. Switching there and back costs
+about as much as the fast path saves on that many calls.
+"""
+
+
+def is_media(data: bytes) -> bool:
+    """Return whether a connection begins with the length of a datagram (RFC 4571).
+
+    HTTP begins with a letter, and TLS with 0x16.
+    """
+    return bool(data) and data[0] < 8
+
+
+class ConnectionLimiter:
+    """The number of connections per address, up to `limit`.
+
+    `is_exempt` returns whether an address has no
+    limit. `shared` has the numbers of this server's other workers.
+    """
+
+    def __init__(
+        self, limit: int, is_exempt: Callable[[str], bool], shared: SharedCounter | None = None
+    ) -> None:
+        self.limit = limit
+        self.by_key: dict[str, int] = {}
+        self._is_exempt = is_exempt
+        self._shared = shared
+
+    def has_capacity(self, address: str, pending: int = 0) -> bool:
+        """Return whether `address` can have another connection. `pending` are counted elsewhere."""
+        return (
+            self._is_exempt(address) or self._count(rate_limit_key(address)) + pending < self.limit
+        )
+
+    def _count(self, key: str) -> int:
+        return self.by_key.get(key, 0) + (
+            0 if self._shared is None else self._shared.sum_of_others(key)
+        )
+
+    def acquire(self, address: str) -> str | None:
+        """Count a connection; return the key for `release`, or None if there are too many."""
+        if self._is_exempt(address):
+            return ""
+        key = rate_limit_key(address)
+        if self._count(key) >= self.limit:
+            return None
+        self.by_key[key] = self.by_key.get(key, 0) + 1
+        if self._shared is not None:
+            self._shared.add(key, 1)
+        return key
+
+    def release(self, key: str) -> None:
+        """Stop counting a connection."""
+        if key:
+            if self._shared is not None:
+                self._shared.add(key, -1)
+            remaining = self.by_key[key] - 1
+            if remaining:
+                self.by_key[key] = remaining
+            else:
+                del self.by_key[key]
+
+
+class HttpServer(web.Server):
+    """aiohttp's server with limits. Call `sweep` every second.
+
+    A connection is closed if no complete head arrives within `head_timeout_s`, if its body is
+    slower than `body_rate_bytes` per second after that time, or if its client does not read the
+    response. There are no timers: `sweep` checks all connections.
+    """
+
+    def __init__(
+        self,
+        handler: Callable[[web.BaseRequest], Any],
+        *,
+        limiter: ConnectionLimiter,
+        head_timeout_s: float,
+        body_rate_bytes: int,
+        **kwargs: Any,
+    ) -> None:
+        super().__init__(handler, access_log=None, keepalive_timeout=KEEPALIVE_TIMEOUT_S, **kwargs)
+        self.limiter = limiter
+        self.head_timeout_s = head_timeout_s
+        self.body_rate_bytes = body_rate_bytes
+        self.rejected = 0
+        self.slow = 0
+        self.media: Callable[[Callable[[], None]], object | None] | None = None
+        """Returns a protocol for a connection that carries media instead of HTTP. Its argument is
+        called when the connection ends.
+        """
+        self.upgrade: Callable[[asyncio.Transport, bytes], bool] | None = None
+        """Takes a connection that begins with an ordinary WebSocket handshake; returns whether it
+        did. aiohttp needs four times as long for a handshake.
+        """
+        self.fast_path: FastPathHandler | None = None
+        """Answers ordinary calls of the API. They need a fifth less time without aiohttp."""
+        self.fast_connections: dict[FastConnection, None] = {}
+        """The connections that are currently on this fast path."""
+        self.new_connections: dict[_ProtocolSniffer, None] = {}
+        """The connections that have sent nothing yet."""
+
+    def accept(self) -> asyncio.Protocol:
+        """Return the protocol of a new connection."""
+        return _ProtocolSniffer(self, self._loop)
+
+    def __call__(self) -> "_AiohttpConnection":
+        """Return the protocol of a connection that sends HTTP."""
+        return _AiohttpConnection(self, loop=self._loop, **self._kwargs)
+
+    def release(self, key: str) -> None:
+        """Stop counting a connection for its address."""
+        self.limiter.release(key)
+
+    def hand_to_aiohttp(
+        self, transport: asyncio.Transport, key: str, accepted_at: float, data: bytes
+    ) -> None:
+        """Give a connection to aiohttp, with the data of its next request."""
+        handler = self()
+        handler.key, handler.accepted_at = key, accepted_at
+        _switch_protocol(transport, handler, data)
+
+    @property
+    def has_new_connections(self) -> bool:
+        """Whether a connection has sent no request so far."""
+        return bool(self.new_connections) or any(
+            not handler._request_count  # pyright: ignore[reportPrivateUsage]
+            for handler in self._connections
+        )
+
+    def clients(self) -> "list[_ProtocolSniffer | FastConnection | _AiohttpConnection]":
+        """Return all open connections."""
+        return [
+            *self.new_connections,
+            *self.fast_connections,
+            *cast("Iterable[_AiohttpConnection]", self._connections),
+        ]
+
+    async def drain(
+        self, idle_s: float, timeout_s: float, interrupt: asyncio.Event | None = None
+    ) -> None:
+        """Wait until all present connections are closed, at most until `interrupt` is set.
+
+        The responses must tell clients to close. Connections that were unused for `idle_s` are
+        closed here.
+        """
+        now = self._loop.time
+        started_at = now()
+        while now() < started_at + timeout_s and (interrupt is None or not interrupt.is_set()):
+            remaining = [
+                connection for connection in self.clients() if connection.accepted_at <= started_at
+            ]
+            if not remaining:
+                break
+            for connection in remaining:
+                connection.close_if_idle(now() - idle_s)
+            await asyncio.sleep(DRAIN_POLL_INTERVAL_S)
+
+    async def shutdown(self, timeout: float | None = None) -> None:  # noqa: ASYNC109
+        """Close all connections. Running requests get `timeout` seconds twice, as in aiohttp."""
+        self.fast_path = None  # A connection that left aiohttp now would miss the shutdown.
+        for connection in list(self.new_connections):
+            connection.abort()
+        deadline = math.inf if timeout is None else self._loop.time() + 2 * timeout
+        finishing = [connection.finish(deadline) for connection in self.fast_connections]
+        await asyncio.gather(super().shutdown(timeout), *finishing)
+
+    def sweep(self) -> None:
+        """Close connections that are too slow."""
+        now = self._loop.time()
+        aborted: Counter[str] = Counter()
+        for connection in self.clients():
+            reason = connection.timeout_reason(now)
+            if reason:
+                aborted[reason] += 1
+                connection.abort()
+        if aborted:
+            # One line per connection would let clients fill the disk.
+            self.slow += aborted.total()
+            summary = " ".join(f"{reason}={count}" for reason, count in sorted(aborted.items()))
+            logger.info("slow connections cut %s", summary)
+
+
+class _ProtocolSniffer(asyncio.Protocol):
+    """A connection that has sent nothing yet.
+
+    Its first bytes tell whether it belongs to the media server, the gateway or HTTP.
+    """
+
+    __slots__ = ("_key", "_loop", "_peer", "_server", "_transport", "accepted_at")
+
+    def __init__(self, server: HttpServer, loop: asyncio.AbstractEventLoop) -> None:
+        self._server = server
+        self._loop = loop
+        self._transport: asyncio.Transport | None = None
+        self._key: str | None = None
+        self._peer = ""
+        self.accepted_at = 0.0
+
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        server, self._transport = self._server, cast(asyncio.Transport, transport)
+        self._peer = _peer_address(transport)
+        self._key = server.limiter.acquire(self._peer)
+        if self._key is None:
+            server.rejected += 1
+            self._transport.abort()
+            return
+        self.accepted_at = self._loop.time()
+        server.new_connections[self] = None
+
+    def data_received(self, data: bytes) -> None:
+        server, transport, key = self._server, self._transport, self._key
+        if transport is None or key is None:
+            return
+        del server.new_connections[self]
+        self._key = None
+        # The connection still counts for its address.
+        if is_media(data) and server.media is not None:
+            protocol = server.media(partial(server.limiter.release, key))
+            if protocol is not None:
+                _switch_protocol(transport, cast(asyncio.Protocol, protocol), data)
+                return
+        if server.upgrade is not None and server.upgrade(transport, data):
+            server.limiter.release(key)
+            return
+        if server.fast_path is None:
+            server.hand_to_aiohttp(transport, key, self.accepted_at, data)
+        else:
+            connection = FastConnection(
+                server, server.fast_path, transport, self._peer, key, self.accepted_at
+            )
+            _switch_protocol(transport, connection, data)
+
+    def connection_lost(self, exc: BaseException | None) -> None:
+        if self._key is not None:
+            self._server.limiter.release(self._key)
+            self._key = None
+            del self._server.new_connections[self]
+
+    def close_if_idle(self, since: float) -> None:
+        """Close the connection if it was unused since then, and no request is on its way."""
+        transport = self._transport
+        if self.accepted_at <= since and transport is not None and not is_readable(transport):
+            transport.close()
+
+    def timeout_reason(self, now: float) -> str | None:
+        """Return why the connection should be cut, or None."""
+        return "head" if now - self.accepted_at > self._server.head_timeout_s else None
+
+    def abort(self) -> None:
+        """Close the connection at once."""
+        if self._transport is not None:
+            self._transport.abort()
+
+
+def _peer_address(transport: asyncio.BaseTransport) -> str:
+    """Return the peer's IP address, or "" for a Unix socket."""
+    peer: Any = transport.get_extra_info("peername")
+    return normalize_ip(peer[0]) if isinstance(peer, tuple) and peer else ""  # pyright: ignore[reportUnknownArgumentType]
+
+
+def _switch_protocol(transport: asyncio.Transport, protocol: asyncio.Protocol, data: bytes) -> None:
+    """Give a connection to `protocol`, with the first `data`."""
+    transport.set_protocol(protocol)
+    protocol.connection_made(transport)
+    protocol.data_received(data)
+
+
+class _AiohttpConnection(RequestHandler):
+    """A connection that aiohttp serves, with its state at the last sweep."""
+
+    __slots__ = (
+        "_last_request",
+        "_received_at",
+        "_request_seen_at",
+        "_stalled_at",
+        "_started_at",
+        "_streak",
+        "_tracker",
+        "_unsent_bytes",
+        "accepted_at",
+        "key",
+    )
+
+    def __init__(self, server: HttpServer, **kwargs: Any) -> None:
+        super().__init__(server, **kwargs)
+        self.accepted_at = 0.0
+        self.key: str | None = None
+        """The key for `ConnectionLimiter.release`."""
+        self._started_at = self._received_at = self._loop.time()
+        self._last_request: web.BaseRequest | None = None
+        self._request_seen_at = 0.0
+        self._unsent_bytes = 0
+        self._stalled_at = 0.0
+        self._streak = 0
+        self._tracker = RequestTracker()
+
+    def data_received(self, data: bytes) -> None:
+        self._received_at = self._loop.time()
+        self._streak = self._streak + 1 if data.startswith(API_PREFIXES) else 0
+        if self._streak <= FAST_PATH_STREAK or not self._return_to_fast_path(data):
+            self._tracker.feed(data)
+            super().data_received(data)
+
+    def _return_to_fast_path(self, data: bytes) -> bool:
+        """Leave aiohttp if it is idle and `data` is a fast-path request; return whether it was.
+
+        Browsers and reverse proxies mix API calls with pages and files on one connection.
+        """
+        server, transport, key = cast(HttpServer | None, self._manager), self.transport, self.key
+        if server is None or server.fast_path is None or transport is None or key is None:
+            return False
+        if not self._is_idle() or self._paused:
+            return False
+        if not self._tracker.is_at_boundary(self._request_count):
+            return False
+        peer = _peer_address(transport)
+        call = server.fast_path(data, peer, "http" if self.ssl_context is None else "https")
+        if call is None:
+            self._streak = 0
+            return False
+        # Without these two, aiohttp cleans up but the connection stays open and counted.
+        self.transport = self.key = None
+        self.connection_lost(None)
+        connection = FastConnection(
+            server, server.fast_path, transport, peer, key, self.accepted_at
+        )
+        transport.set_protocol(connection)
+        connection.connection_made(transport)
+        connection.start(call)
+        return True
+
+    def _is_idle(self) -> bool:
+        """Return whether aiohttp has written every response and waits for the next request."""
+        return self._waiter is not None and not self._waiter.done() and not self._messages
+
+    def connection_lost(self, exc: BaseException | None) -> None:
+        if self.key is not None and self._manager is not None:
+            cast(HttpServer, self._manager).limiter.release(self.key)
+            self.key = None
+        super().connection_lost(exc)
+        self._tracker.close()
+        self._last_request = None
+
+    def abort(self) -> None:
+        """Close the connection at once."""
+        transport = self.transport
+        self.force_close()
+        if transport is not None:
+            transport.abort()
+
+    def close_if_idle(self, since: float) -> None:
+        """Close the connection if it was unused since then, and no request is on its way."""
+        transport = self.transport
+        if transport is None or not self._is_idle():
+            return
+        answered = self._next_keepalive_close_time - KEEPALIVE_TIMEOUT_S
+        if max(answered, self._received_at) <= since and not is_readable(transport):
+            self.force_close()
+
+    def timeout_reason(self, now: float) -> str | None:
+        """Return why the connection should be cut, or None."""
+        server, transport = cast(HttpServer | None, self._manager), self.transport
+        if server is None or transport is None:
+            return None
+        if not self._request_count:
+            return "head" if now - self._started_at > server.head_timeout_s else None
+        if self._paused:
+            remaining = transport.get_write_buffer_size()
+            if remaining != self._unsent_bytes or not self._stalled_at:
+                self._unsent_bytes, self._stalled_at = remaining, now
+            elif now - self._stalled_at > WRITE_TIMEOUT_FACTOR * server.head_timeout_s:
+                return "answer"
+        else:
+            self._stalled_at = 0.0
+        request = self._current_request
+        if request is not self._last_request:
+            self._last_request, self._request_seen_at = request, now
+        if request is not None and not request.content.is_eof():
+            spent = now - self._request_seen_at - server.head_timeout_s
+            if spent > request.content.total_bytes / server.body_rate_bytes:
+                return "body"
+        return None

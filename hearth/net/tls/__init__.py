@@ -1,0 +1,1 @@
+"""TLS: certificate loading, the ACME client and the local certificate authority."""

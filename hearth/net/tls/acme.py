@@ -1,0 +1,318 @@
+"""An ACME client (RFC 8555) for domains and IP addresses (8738), with renewal windows (9773)."""
+
+import asyncio
+import base64
+import hashlib
+import json
+import time
+from collections.abc import Mapping, Sequence
+from datetime import datetime
+from typing import NamedTuple, TypeVar
+
+import aiohttp
+import msgspec
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes, serialization
+from cryptography.hazmat.primitives.asymmetric import ec, utils
+from msgspec import Struct
+
+from hearth.core.retry import parse_retry_after
+from hearth.net.tls import x509_util
+from hearth.net.tls.challenges import AcmeChallenge, ChallengePublisher
+from hearth.util.hosts import parse_ip
+
+T = TypeVar("T")
+
+SHORT_LIVED_PROFILE = "shortlived"
+"""The profile that Let's Encrypt requires for IP addresses. Its certificates last six days."""
+
+MAX_NONCE_ATTEMPTS = 20
+"""Maximum tries of a request whose nonce the authority refuses."""
+
+MAX_RESPONSE_BYTES = 1 << 20
+"""Maximum size of a reply."""
+
+MIN_POLL_INTERVAL_S, MAX_POLL_INTERVAL_S = 0.2, 10.0
+"""Shortest and longest pause between two questions about an order."""
+
+_ERROR_PREFIX = "urn:ietf:params:acme:error:"
+
+
+class AcmeError(Exception):
+    """The authority gave no certificate. `kind` is its name for the error, if it has one."""
+
+    def __init__(self, text: str, kind: str = "", wait_s: float = 0.0) -> None:
+        # The text comes from outside, and goes to terminals and email.
+        printable = "".join(each if each.isprintable() else " " for each in text[:600])
+        super().__init__(" ".join(printable.split()))
+        self.kind = kind.removeprefix(_ERROR_PREFIX)
+        self.wait_s = wait_s
+
+
+class ChallengeError(AcmeError):
+    """The authority did not find the answer to its challenge."""
+
+
+class _Problem(Struct):
+    type: str = ""
+    detail: str = ""
+
+
+class _Meta(Struct):
+    profiles: dict[str, str] = {}
+
+
+class _Directory(Struct, rename="camel"):
+    new_nonce: str
+    new_account: str
+    new_order: str
+    renewal_info: str | None = None
+    meta: _Meta = msgspec.field(default_factory=_Meta)
+
+
+class _Order(Struct):
+    status: str
+    authorizations: list[str] = []
+    finalize: str = ""
+    certificate: str = ""
+    error: _Problem | None = None
+
+
+class _Challenge(Struct):
+    type: str
+    url: str
+    token: str = ""
+    error: _Problem | None = None
+
+
+class _Identifier(Struct):
+    value: str
+
+
+class _Authorization(Struct):
+    status: str
+    identifier: _Identifier
+    challenges: list[_Challenge] = []
+
+
+class _Window(Struct):
+    start: datetime
+    end: datetime
+
+
+class _RenewalInfo(Struct, rename="camel"):
+    suggested_window: _Window
+
+
+class _Response(NamedTuple):
+    status: int
+    headers: Mapping[str, str]
+    body: bytes
+
+    def decode(self, kind: type[T]) -> T:
+        """Return the body as a type. Raises AcmeFailed if it is an error, or something else."""
+        self.raise_for_status()
+        try:
+            return msgspec.json.decode(self.body, type=kind)
+        except ValueError:
+            raise AcmeError("its reply is not ACME") from None
+
+    def raise_for_status(self) -> None:
+        """Raise AcmeFailed if this is an error."""
+        if self.status < 300:
+            return
+        try:
+            problem = msgspec.json.decode(self.body, type=_Problem)
+        except ValueError:
+            problem = _Problem()
+        raise AcmeError(problem.detail or f"status {self.status}", problem.type, self.wait_s)
+
+    @property
+    def wait_s(self) -> float:
+        """The time of Retry-After, which is a number of seconds or a date."""
+        return parse_retry_after(self.headers.get("Retry-After"), time.time())
+
+
+class AcmeClient:
+    """One account at one authority. All methods raise AcmeFailed and the errors of aiohttp."""
+
+    def __init__(
+        self, http: aiohttp.ClientSession, directory: str, key: x509_util.PrivateKey
+    ) -> None:
+        self._http, self._url, self._key = http, directory, key
+        point = key.public_key().public_numbers()
+        x, y = _base64(point.x.to_bytes(32)), _base64(point.y.to_bytes(32))
+        # The thumbprint needs these keys in this order (RFC 7638).
+        self._jwk = {"crv": "P-256", "kty": "EC", "x": x, "y": y}
+        self._thumbprint = _base64(hashlib.sha256(_json(self._jwk)).digest())
+        self._cached_directory: _Directory | None = None
+        self._account: str | None = None
+        self._nonce: str | None = None
+
+    async def order_certificate(
+        self,
+        hosts: Sequence[str],
+        kind: str,
+        challenges: ChallengePublisher,
+        old: x509.Certificate | None,
+    ) -> tuple[bytes, bytes]:
+        """Return a chain of certificates and its key in PEM. `kind` is the type of challenge."""
+        order, url = await self._create_order(hosts, old)
+        for authorization in order.authorizations:
+            await self._authorize(authorization, kind, challenges)
+        key = x509_util.generate_key()
+        request = (
+            x509.CertificateSigningRequestBuilder(x509.Name([]))
+            .add_extension(x509_util.alternative_names(hosts), critical=True)
+            .sign(key, hashes.SHA256())
+            .public_bytes(serialization.Encoding.DER)
+        )
+        order = (await self._poll(url)).decode(_Order)
+        if order.status == "ready":
+            (await self._post(order.finalize, {"csr": _base64(request)})).raise_for_status()
+            order = (await self._poll(url)).decode(_Order)
+        if order.status != "valid":
+            problem = order.error or _Problem(detail=f"the order is {order.status}")
+            raise AcmeError(problem.detail, problem.type)
+        response = await self._post(order.certificate, None)
+        response.raise_for_status()
+        try:
+            chain = x509.load_pem_x509_certificates(response.body)
+        except ValueError:
+            raise AcmeError("its certificate cannot be read") from None
+        if chain[0].public_key() != key.public_key() or {
+            *x509_util.certificate_hosts(chain[0])
+        } != {*hosts}:
+            raise AcmeError("its certificate is for another key or other names")
+        return b"".join(map(x509_util.certificate_pem, chain)), x509_util.key_pem(key)
+
+    async def get_renewal_window(self, certificate: x509.Certificate) -> tuple[float, float] | None:
+        """Return the Unix times between which the authority wants a renewal, if it tells them."""
+        base, name = (await self._get_directory()).renewal_info, _certificate_id(certificate)
+        if base is None or name is None:
+            return None
+        response = await self._send("GET", f"{base.rstrip('/')}/{name}")
+        window = response.decode(_RenewalInfo).suggested_window
+        start, end = window.start.timestamp(), window.end.timestamp()
+        return (start, end) if start <= end else None
+
+    async def _create_order(
+        self, hosts: Sequence[str], old: x509.Certificate | None
+    ) -> tuple[_Order, str]:
+        directory = await self._get_directory()
+        if self._account is None:
+            # The authority returns the existing account if it knows the key.
+            response = await self._post(directory.new_account, {"termsOfServiceAgreed": True})
+            self._account = _location(response)
+        kinds = ["dns" if parse_ip(host) is None else "ip" for host in hosts]
+        payload: dict[str, object] = {
+            "identifiers": [{"type": k, "value": v} for k, v in zip(kinds, hosts, strict=True)]
+        }
+        if "ip" in kinds and SHORT_LIVED_PROFILE in directory.meta.profiles:
+            payload["profile"] = SHORT_LIVED_PROFILE
+        response = None
+        if old is not None and directory.renewal_info and (name := _certificate_id(old)):
+            # Such a renewal is free of rate limits. It is refused if the certificate has had one.
+            response = await self._post(directory.new_order, {**payload, "replaces": name})
+        if response is None or response.status >= 300:
+            response = await self._post(directory.new_order, payload)
+        return response.decode(_Order), _location(response)
+
+    async def _authorize(self, url: str, kind: str, challenges: ChallengePublisher) -> None:
+        found = (await self._post(url, None)).decode(_Authorization)
+        if found.status == "valid":
+            return
+        challenge = next(
+            (challenge for challenge in found.challenges if challenge.type == kind), None
+        )
+        if challenge is None:
+            raise ChallengeError(f"it does not offer {kind}")
+        key_authorization = f"{challenge.token}.{self._thumbprint}"
+        pending = AcmeChallenge(kind, found.identifier.value, challenge.token, key_authorization)
+        async with challenges.published(pending):
+            (await self._post(challenge.url, {})).raise_for_status()
+            found = (await self._poll(url)).decode(_Authorization)
+        if found.status != "valid":
+            errors = (
+                challenge.error for challenge in found.challenges if challenge.error is not None
+            )
+            problem = next(errors, _Problem(detail=f"the authorization is {found.status}"))
+            raise ChallengeError(problem.detail, problem.type)
+
+    async def _poll(self, url: str) -> _Response:
+        """Return an order or an authorization once the authority has finished its work on it."""
+        delay_s = MIN_POLL_INTERVAL_S
+        while True:
+            await asyncio.sleep(delay_s)
+            response = await self._post(url, None)
+            if response.decode(_Order).status not in ("pending", "processing"):
+                return response
+            delay_s = min(max(response.wait_s, 2 * delay_s), MAX_POLL_INTERVAL_S)
+
+    async def _get_directory(self) -> _Directory:
+        if self._cached_directory is None:
+            self._cached_directory = (await self._send("GET", self._url)).decode(_Directory)
+        return self._cached_directory
+
+    async def _post(self, url: str, payload: object | None) -> _Response:
+        """Send a signed request. Without a payload, it reads the object at `url`."""
+        for _ in range(MAX_NONCE_ATTEMPTS):
+            if self._nonce is None:
+                (
+                    await self._send("HEAD", (await self._get_directory()).new_nonce)
+                ).raise_for_status()
+            response = await self._send("POST", url, self._sign(url, payload))
+            if response.status < 300 or f"{_ERROR_PREFIX}badNonce".encode() not in response.body:
+                return response
+        raise AcmeError("it refuses its own nonces")
+
+    def _sign(self, url: str, payload: object | None) -> bytes:
+        signer = {"jwk": self._jwk} if self._account is None else {"kid": self._account}
+        head = _base64(_json({"alg": "ES256", "nonce": self._nonce, "url": url, **signer}))
+        self._nonce = None
+        body = "" if payload is None else _base64(_json(payload))
+        signature = self._key.sign(f"{head}.{body}".encode(), ec.ECDSA(hashes.SHA256()))
+        r, s = utils.decode_dss_signature(signature)
+        proof = _base64(r.to_bytes(32) + s.to_bytes(32))
+        return _json({"protected": head, "payload": body, "signature": proof})
+
+    async def _send(self, method: str, url: str, data: bytes | None = None) -> _Response:
+        if not url.startswith("https://"):
+            raise AcmeError("it names an address without HTTPS")
+        headers = {} if data is None else {"Content-Type": "application/jose+json"}
+        async with self._http.request(
+            method, url, data=data, headers=headers, allow_redirects=False
+        ) as response:
+            body = b""
+            async for chunk in response.content.iter_any():
+                body += chunk
+                if len(body) > MAX_RESPONSE_BYTES:
+                    raise AcmeError("its reply is too long")
+        self._nonce = response.headers.get("Replay-Nonce", self._nonce)
+        return _Response(response.status, response.headers, body)
+
+
+def _location(response: _Response) -> str:
+    response.raise_for_status()
+    if "Location" not in response.headers:
+        raise AcmeError("its reply is not ACME")
+    return response.headers["Location"]
+
+
+def _certificate_id(certificate: x509.Certificate) -> str | None:
+    """Return the name by which its authority knows a certificate (RFC 9773, 4.1)."""
+    try:
+        issuer = certificate.extensions.get_extension_for_class(x509.AuthorityKeyIdentifier)
+    except x509.ExtensionNotFound:
+        return None
+    serial = certificate.serial_number
+    number = serial.to_bytes(serial.bit_length() // 8 + 1)
+    return f"{_base64(issuer.value.key_identifier or b'')}.{_base64(number)}"
+
+
+def _json(value: object) -> bytes:
+    return json.dumps(value, separators=(",", ":")).encode()
+
+
+def _base64(data: bytes) -> str:
+    return base64.urlsafe_b64encode(data).rstrip(b"=").decode()

@@ -1,0 +1,170 @@
+"""The certificate for TLS: loaded at the start, and again when its files change."""
+
+import logging
+import os
+import ssl
+from datetime import UTC, datetime
+from pathlib import Path
+
+from hearth.net.tls.challenges import ChallengeResponder
+
+logger = logging.getLogger(__name__)
+
+EXPIRY_WARNING_DAYS = 14
+"""Warnings begin this many days before a certificate expires."""
+
+CERTIFICATE_ALERT = "certificate"
+"""The key of alerts about the certificate."""
+
+_DAY_S = 86_400
+
+
+def expiry_text(not_after: datetime | None, wall: float) -> str | None:
+    """Return a sentence about the end of a certificate if that is within `EXPIRY_WARNING_DAYS`, or
+    past.
+    """
+    if not_after is None or not_after.timestamp() >= wall + EXPIRY_WARNING_DAYS * _DAY_S:
+        return None
+    return f"The certificate {'expires' if not_after.timestamp() > wall else 'expired'} on {not_after.date()}."
+
+
+class CertificateError(Exception):
+    """A certificate or key that cannot be used. The text names the file and the cause."""
+
+
+class ServerCertificate:
+    """A certificate and its key on disk. `context` always has the last valid pair.
+
+    Clients need TLS 1.2 or later. Raises BadCertificate, unless the server has `challenges`: it
+    then gets the certificate itself, and handshakes fail until it has one.
+    """
+
+    def __init__(
+        self, certificate: Path, key: Path, challenges: ChallengeResponder | None = None
+    ) -> None:
+        self.certificate = certificate
+        self.key = key
+        self.challenges = challenges
+        self.context = _create_context()
+        self.not_after: datetime | None = None
+        """The end of the certificate that clients get."""
+        self._loaded_versions = self._file_versions()
+        try:
+            self._load()
+        except CertificateError:
+            if challenges is None:
+                raise
+
+    def _load(self) -> None:
+        # A context keeps a new certificate even if its key does not fit, so another context tries
+        # the pair first.
+        self._validate()
+        self.context.load_cert_chain(self.certificate, self.key, _no_password)
+        self.not_after = self.expires_at()
+
+    def refresh(self) -> None:
+        """Load the files again if they have changed. New connections use the new certificate.
+
+        If the new files cannot be used, the log says so once and the old certificate stays.
+        """
+        versions = self._file_versions()
+        if versions == self._loaded_versions:
+            return
+        try:
+            self._load()
+        except (CertificateError, OSError) as error:
+            logger.error("certificate not taken reason=%s", error)
+        else:
+            logger.info("certificate taken")
+            self.warn_if_expiring(datetime.now(UTC))
+        self._loaded_versions = versions
+
+    def warn_if_expiring(self, now: datetime) -> None:
+        """Log a warning if the certificate has expired, or will within `EXPIRY_WARNING_DAYS`."""
+        not_after = self.expires_at()
+        if not_after is None or self.challenges is not None:  # Short-lived ones always end soon.
+            return
+        remaining_s = (not_after - now).total_seconds()
+        if remaining_s <= 0:
+            logger.warning("certificate expired on=%s file=%s", not_after.date(), self.certificate)
+        elif remaining_s < EXPIRY_WARNING_DAYS * _DAY_S:
+            logger.warning(
+                "certificate expires soon days=%d on=%s file=%s",
+                remaining_s // _DAY_S,
+                not_after.date(),
+                self.certificate,
+            )
+
+    def expires_at(self) -> datetime | None:
+        """Return when the server's certificate expires, or None if its file is unreadable now."""
+        from cryptography import x509  # Only servers with a certificate need this module.
+
+        try:
+            return x509.load_pem_x509_certificate(self.certificate.read_bytes()).not_valid_after_utc
+        except (OSError, ValueError):
+            return None
+
+    def _validate(self) -> None:
+        """Load both files into a context that is thrown away. Raises BadCertificate."""
+        for name, file in (("certificate", self.certificate), ("key", self.key)):
+            try:
+                text = file.read_bytes()
+            except OSError as error:
+                raise CertificateError(
+                    f"The {name} {file} cannot be read: {error.strerror}."
+                ) from None
+            if b"-----BEGIN " not in text:
+                raise CertificateError(f"The {name} {file} cannot be used: it is not a PEM file.")
+        if b"ENCRYPTED PRIVATE KEY" in text or b"4,ENCRYPTED" in text:
+            raise CertificateError(
+                f"The key {self.key} cannot be used: it has a password. Remove the password with"
+                f" `openssl pkey -in {self.key} -out NEW`."
+            )
+        try:
+            _create_context().load_cert_chain(self.certificate, self.key, _no_password)
+        except ssl.SSLError as error:
+            raise CertificateError(self._describe_error(error)) from None
+        except OSError as error:
+            raise CertificateError(
+                f"The certificate {self.certificate} or the key {self.key} cannot be read:"
+                f" {error.strerror}."
+            ) from None
+
+    def _describe_error(self, error: ssl.SSLError) -> str:
+        """Return which file is wrong, and why."""
+        if error.reason == "KEY_VALUES_MISMATCH":
+            return (
+                f"The key {self.key} cannot be used: it belongs to another certificate than"
+                f" {self.certificate}."
+            )
+        reason = (error.reason or "not valid PEM").replace("_", " ").lower()
+        try:
+            _create_context().load_verify_locations(self.certificate)
+        except ssl.SSLError:
+            return f"The certificate {self.certificate} cannot be used: {reason}."
+        return f"The key {self.key} cannot be used: {reason}."
+
+    def _file_versions(self) -> tuple[tuple[int, int, int] | None, ...]:
+        """Return what changes when the files do. Symbolic links are followed."""
+        return tuple(_file_version(file) for file in (self.certificate, self.key))
+
+
+def _file_version(file: Path) -> tuple[int, int, int] | None:
+    try:
+        stat = os.stat(file)
+    except OSError:
+        return None
+    return stat.st_ino, stat.st_mtime_ns, stat.st_size
+
+
+def _create_context() -> ssl.SSLContext:
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.minimum_version = ssl.TLSVersion.TLSv1_2
+    context.options |= ssl.OP_NO_RENEGOTIATION | ssl.OP_NO_COMPRESSION
+    context.set_alpn_protocols(["http/1.1"])
+    return context
+
+
+def _no_password() -> str:
+    """Keep OpenSSL from asking for a password at the terminal."""
+    return ""

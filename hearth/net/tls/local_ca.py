@@ -1,0 +1,142 @@
+"""An authority for a home network or for tests. The first cannot vouch for other websites."""
+
+import secrets
+from collections.abc import Callable, Sequence
+from pathlib import Path
+from typing import Self
+
+from cryptography import x509
+from cryptography.exceptions import UnsupportedAlgorithm
+from cryptography.hazmat.primitives import hashes, serialization
+from cryptography.hazmat.primitives.asymmetric.ed448 import Ed448PrivateKey
+from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
+from cryptography.hazmat.primitives.asymmetric.types import CertificateIssuerPrivateKeyTypes
+from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
+
+from hearth.net.tls import x509_util
+from hearth.net.tls.certificate import CertificateError
+from hearth.util.atomic_write import write_atomically
+from hearth.util.hosts import PRIVATE_DOMAINS, PRIVATE_NETWORKS
+
+CA_VALIDITY_DAYS, CERT_VALIDITY_DAYS = 20 * 365, 397
+"""Validity of the authority and of a certificate. Browsers accept none that is valid for longer."""
+
+CaPrivateKey = CertificateIssuerPrivateKeyTypes
+
+
+class LocalCa:
+    """A root certificate and its key. An operator can bring both, with any kind of key."""
+
+    def __init__(self, certificate: x509.Certificate, key: CaPrivateKey) -> None:
+        self.certificate = certificate
+        self._key = key
+
+    @classmethod
+    def read(cls, file: Path, password: Callable[[], bytes] = bytes) -> Self | None:
+        """Return the authority in a file, or None if there is none. Its key is in a `.key` file.
+
+        `password` is called if the key has one. Raises BadCertificate and OSError.
+        """
+        if not file.exists():
+            return None
+        try:
+            certificate = x509.load_pem_x509_certificate(file.read_bytes())
+            key = _read_key(file.with_suffix(".key"), password)
+        except (FileNotFoundError, ValueError, UnsupportedAlgorithm):
+            key = certificate = None
+        if certificate is None or key is None or certificate.public_key() != key.public_key():
+            raise CertificateError(
+                f"The authority {file} or its key is damaged. Restore both from a backup, or delete"
+                " both to create a new authority."
+            )
+        return cls(certificate, key)
+
+    @classmethod
+    def create(cls, file: Path, host: str, *, private_only: bool = True) -> Self:
+        """Create and store an authority that is named after a host. Raises OSError."""
+        # Devices confuse authorities with equal names.
+        title = f"Hearth on {host[:40]} ({secrets.token_hex(3)})"
+        name, key = (
+            x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, title)]),
+            x509_util.generate_key(),
+        )
+        builder = (
+            x509_util.certificate_builder(name, name, key, CA_VALIDITY_DAYS)
+            .add_extension(x509.BasicConstraints(ca=True, path_length=0), critical=True)
+            .add_extension(_key_usage(authority=True), critical=True)
+            # Without this, some systems would also trust it for programs and email.
+            .add_extension(x509.ExtendedKeyUsage([ExtendedKeyUsageOID.SERVER_AUTH]), critical=False)
+            .add_extension(x509.SubjectKeyIdentifier.from_public_key(key.public_key()), False)
+        )
+        if private_only:
+            private = [*map(x509.DNSName, PRIVATE_DOMAINS), *map(x509.IPAddress, PRIVATE_NETWORKS)]
+            builder = builder.add_extension(x509.NameConstraints(private, None), critical=True)
+        certificate = builder.sign(key, hashes.SHA256())
+        # The certificate comes last: without it, there is no authority.
+        file.unlink(missing_ok=True)
+        write_atomically(file.with_suffix(".key"), x509_util.key_pem(key))
+        write_atomically(file, x509_util.certificate_pem(certificate), 0o644)
+        return cls(certificate, key)
+
+    def issue(self, hosts: Sequence[str]) -> tuple[bytes, bytes]:
+        """Return a new certificate for a server and its key, both in PEM."""
+        key = x509_util.generate_key()
+        subject = x509.Name([x509.NameAttribute(NameOID.ORGANIZATION_NAME, "Hearth")])
+        has_own_hash = isinstance(self._key, Ed25519PrivateKey | Ed448PrivateKey)
+        certificate = (
+            x509_util.certificate_builder(
+                subject, self.certificate.subject, key, CERT_VALIDITY_DAYS
+            )
+            .add_extension(x509.BasicConstraints(ca=False, path_length=None), critical=True)
+            .add_extension(_key_usage(authority=False), critical=True)
+            .add_extension(x509.ExtendedKeyUsage([ExtendedKeyUsageOID.SERVER_AUTH]), critical=False)
+            .add_extension(x509.SubjectKeyIdentifier.from_public_key(key.public_key()), False)
+            .add_extension(self._identifier(), critical=False)
+            .add_extension(x509_util.alternative_names(hosts), critical=False)
+            .sign(self._key, None if has_own_hash else hashes.SHA256())
+        )
+        return x509_util.certificate_pem(certificate), x509_util.key_pem(key)
+
+    def _identifier(self) -> x509.AuthorityKeyIdentifier:
+        """Return the name by which clients find this authority. Other programs derive their own."""
+        for extension in self.certificate.extensions:
+            if isinstance(extension.value, x509.SubjectKeyIdentifier):
+                return x509.AuthorityKeyIdentifier.from_issuer_subject_key_identifier(
+                    extension.value
+                )
+        return x509.AuthorityKeyIdentifier.from_issuer_public_key(self._key.public_key())
+
+
+def _read_key(file: Path, password: Callable[[], bytes]) -> CaPrivateKey | None:
+    """Return the key in a file if it can sign. Raises BadCertificate, ValueError and OSError."""
+    pem = file.read_bytes()
+    try:
+        key = serialization.load_pem_private_key(pem, None)
+    except TypeError:
+        try:
+            key = serialization.load_pem_private_key(pem, password())
+        except (TypeError, ValueError):
+            raise CertificateError(
+                f"The password of the key {file} is wrong or missing. To remove it, run `openssl"
+                f" pkey -in {file} -out NEW`."
+            ) from None
+    return key if isinstance(key, CaPrivateKey) else None
+
+
+def format_fingerprint(certificate: x509.Certificate) -> str:
+    """Return the SHA-256 fingerprint of a certificate as devices show it."""
+    return certificate.fingerprint(hashes.SHA256()).hex(":").upper()
+
+
+def _key_usage(*, authority: bool) -> x509.KeyUsage:
+    return x509.KeyUsage(
+        digital_signature=not authority,
+        content_commitment=False,
+        key_encipherment=False,
+        data_encipherment=False,
+        key_agreement=False,
+        key_cert_sign=authority,
+        crl_sign=authority,
+        encipher_only=False,
+        decipher_only=False,
+    )

@@ -1,0 +1,62 @@
+"""The rules for renewals: when one is due, and how long to wait after a failure."""
+
+from pathlib import Path
+
+import msgspec
+from msgspec import Struct
+
+FAILURE_FILE = "tls/failure.json"
+"""File in the data directory that exists while the last try to get a certificate has failed."""
+
+MIN_RETRY_DELAY_S = 60.0
+"""Pause after the first failure. It doubles with each further one."""
+
+VALIDATION_RETRY_DELAY_S = 1200.0
+"""The same after a failed validation. Let's Encrypt allows five an hour, and a try can be two."""
+
+MAX_RETRY_DELAY_S = 6 * 3600.0
+"""Maximum pause between two tries, unless the authority asks for more."""
+
+MAX_RETRY_AFTER_S = 86_400.0
+"""Maximum pause that an authority can ask for."""
+
+
+class RenewalFailure(Struct, frozen=True):
+    """The last failed try: what happened, and what the operator can do."""
+
+    text: str
+    remedy: str
+    count: int
+    """The number of failures in a row."""
+    wall: float
+    pause_s: float
+    validation: bool = False
+    """Whether the authority could not verify this server."""
+
+
+def read_failure(data: Path) -> RenewalFailure | None:
+    """Return the last failure, or None if the last try has succeeded."""
+    try:
+        return msgspec.json.decode((data / FAILURE_FILE).read_bytes(), type=RenewalFailure)
+    except (OSError, ValueError):
+        return None
+
+
+def retry_delay(count: int, *, validation: bool, retry_after_s: float = 0.0) -> float:
+    """Return the seconds until the next try, after `count` failures in a row."""
+    first_s = VALIDATION_RETRY_DELAY_S if validation else MIN_RETRY_DELAY_S
+    backoff_s = min(first_s * 2 ** min(count - 1, 20), MAX_RETRY_DELAY_S)
+    return max(backoff_s, min(retry_after_s, MAX_RETRY_AFTER_S))
+
+
+def renewal_time(
+    begin: float, end: float, window: tuple[float, float] | None, serial: int
+) -> float:
+    """Return when to renew a certificate that is valid from `begin` to `end`, in Unix time.
+
+    The random serial number chooses the moment in the authority's window, so restarts keep it.
+    """
+    if window is None:
+        return (begin + end) / 2
+    chosen = window[0] + (window[1] - window[0]) * (serial % 1000) / 1000
+    return min(chosen, end - (end - begin) / 6)

@@ -1,0 +1,76 @@
+"""The parts that all certificates share: keys, names and their PEM form."""
+
+from collections.abc import Iterable
+from datetime import UTC, datetime, timedelta
+
+from cryptography import x509
+from cryptography.hazmat.primitives import serialization
+from cryptography.hazmat.primitives.asymmetric import ec
+
+from hearth.util.hosts import parse_ip
+
+PrivateKey = ec.EllipticCurvePrivateKey
+
+BACKDATE = timedelta(days=1)
+"""Own certificates begin this much earlier, for devices whose clock is behind."""
+
+
+def generate_key() -> PrivateKey:
+    """Return a new P-256 key."""
+    return ec.generate_private_key(ec.SECP256R1())
+
+
+def key_pem(key: PrivateKey) -> bytes:
+    """Return a key in PEM, without a password."""
+    return key.private_bytes(
+        serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()
+    )
+
+
+def read_key(pem: bytes) -> PrivateKey:
+    """Return the key in a PEM file. Raises ValueError."""
+    try:
+        key = serialization.load_pem_private_key(pem, None)
+    except TypeError:
+        raise ValueError("the key has a password") from None
+    if not isinstance(key, PrivateKey):
+        raise ValueError("not an elliptic curve key")
+    return key
+
+
+def certificate_pem(certificate: x509.Certificate) -> bytes:
+    """Return a certificate in PEM."""
+    return certificate.public_bytes(serialization.Encoding.PEM)
+
+
+def alternative_names(hosts: Iterable[str]) -> x509.SubjectAlternativeName:
+    """Return the extension that lists host names and IP addresses."""
+    return x509.SubjectAlternativeName(
+        x509.DNSName(host) if (address := parse_ip(host)) is None else x509.IPAddress(address)
+        for host in hosts
+    )
+
+
+def certificate_hosts(certificate: x509.Certificate) -> list[str]:
+    """Return the host names and IP addresses that a certificate is valid for."""
+    try:
+        found = certificate.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
+    except x509.ExtensionNotFound:
+        return []
+    names = found.get_values_for_type(x509.DNSName)
+    return [*names, *map(str, found.get_values_for_type(x509.IPAddress))]
+
+
+def certificate_builder(
+    subject: x509.Name, issuer: x509.Name, key: PrivateKey, days: int
+) -> x509.CertificateBuilder:
+    """Return a certificate for `key` that is valid for `days`, without extensions and signature."""
+    begin = datetime.now(UTC) - BACKDATE
+    return x509.CertificateBuilder(
+        issuer_name=issuer,
+        subject_name=subject,
+        public_key=key.public_key(),
+        serial_number=x509.random_serial_number(),
+        not_valid_before=begin,
+        not_valid_after=begin + timedelta(days=days),
+    )

@@ -1,0 +1,30 @@
+"""Gives a new owner the voice states that only the copies of a worker still have."""
+
+import asyncio
+
+from msgspec.structs import replace
+
+from hearth.actions.voice.participants import collect_voice_states
+from hearth.core.voice.models import VoiceState
+from hearth.net.gateway.connection import Gateway
+from hearth.net.voice.dispatch import call_as_system
+
+
+async def resubmit_voice_states(gateway: Gateway, node: str | None = None) -> None:
+    """Hand in the voice states of this worker's sessions, and those in the rooms of `node`."""
+    active = gateway.hub.voice.active_calls()
+
+    def is_local(state: VoiceState) -> bool:
+        return state.node == node or (state.session, state.home_id) in active
+
+    local = [
+        replace(saved, states=states)
+        for saved in collect_voice_states(gateway.runtime)
+        if (states := [*filter(is_local, saved.states)])
+    ]
+    await asyncio.gather(
+        *(
+            call_as_system(gateway.runtime, "adopt_voice", saved, home_id=saved.home_id)
+            for saved in local
+        )
+    )

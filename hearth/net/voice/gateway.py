@@ -1,0 +1,486 @@
+"""The voice gateway's state: who is connected to which room, and with which rights.
+
+It connects the rules of voice (`hearth.core.voice.permissions`), the clients, and the media server,
+which is started for the first client. A commit of an aggregate changes the rights of its people at
+once.
+"""
+
+import asyncio
+import hmac
+import logging
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from contextlib import suppress
+
+from hearth.actions.voice.participants import VoiceToken
+from hearth.core.commits import Commit
+from hearth.core.errors import ApiError
+from hearth.core.guilds.members import Member
+from hearth.core.guilds.models import Snapshot
+from hearth.core.operations import OPERATIONS, SYSTEM
+from hearth.core.permissions import P, resolve_permissions
+from hearth.core.visibility import VisibilityIndex
+from hearth.core.voice.models import VoiceState
+from hearth.core.voice.permissions import media_permissions
+from hearth.core.voice.ports import (
+    MediaBackend,
+    MediaHealth,
+    MediaListener,
+    MediaPermissions,
+    MediaRoute,
+)
+from hearth.net.voice.dispatch import call_in_background
+from hearth.net.voice.p2p import P2pSignaling
+from hearth.net.voice.participants import Participant, ParticipantConnection, ParticipantRegistry
+from hearth.net.voice.protocol import (
+    CALL_TERMINATED,
+    DISCONNECTED,
+    GOING_AWAY,
+    SESSION_INVALID,
+    VoiceIdentify,
+    VoiceResume,
+)
+from hearth.net.voice.room_events import RoomNotifier
+from hearth.net.voice.turn import TurnCredentials
+from hearth.runtime.aggregate import Aggregate
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.runtime import Runtime
+
+logger = logging.getLogger(__name__)
+
+RESUME_TIMEOUT_S = 15.0
+"""How long a seat stays without its socket."""
+
+CONNECT_TIMEOUT_S = 60.0
+"""How long somebody who joined may take to connect. The token is valid for as long."""
+
+AFK_CHECK_INTERVAL_S = 5.0
+
+PRIORITY = 4
+SPEAKING_FLAGS = 7
+
+NO_PERMISSIONS = MediaPermissions(False, False, False, False)
+
+
+class VoiceGateway:
+    """All voice sessions of this process.
+
+    `open_media` starts the media server for the first client. `is_afk` tells whether all clients of
+    a user are idle. `turn` has the relays for browsers. `p2p` allows direct connections in calls of
+    two, and `stun` lists the servers that browsers may ask for their public address. In a cluster,
+    only the rooms of `node` are here, and `wait_synced` waits until the copies are current.
+    """
+
+    def __init__(
+        self,
+        runtime: Runtime,
+        open_media: Callable[[MediaListener], Awaitable[MediaBackend]],
+        *,
+        is_afk: Callable[[int], bool] = lambda user_id: False,
+        scale: float = 1.0,
+        turn: TurnCredentials | None = None,
+        p2p: bool = False,
+        stun: Sequence[str] = (),
+        node: str = "",
+        wait_synced: Callable[[], Awaitable[object]] | None = None,
+    ) -> None:
+        self.runtime = runtime
+        self.node = node
+        self._wait_synced = wait_synced
+        self._trusted = True
+        self.turn = turn or TurnCredentials((), "")
+        self.scale = scale
+        self.media: MediaBackend | None = None
+        self._open_media = open_media
+        self._media_lock = asyncio.Lock()
+        self._is_afk = is_afk
+        self._participants = ParticipantRegistry()
+        self.events = RoomNotifier(
+            self._participants,
+            runtime.clock.now,
+            on_lost=self._on_media_lost,
+            on_crashed=self._on_media_crashed,
+            on_streaming=self._set_streaming,
+        )
+        self.p2p = P2pSignaling(runtime, self._participants.in_aggregate, enabled=p2p, stun=stun)
+        self._waiting: dict[tuple[int, int], tuple[str, int, float]] = {}
+        """Aggregate and user of people who must still connect → session, channel, and deadline."""
+        self._afk_at = 0.0
+        self.closing = False
+        self.connections: set[ParticipantConnection] = set()
+        runtime.receivers.append(self.receive)
+        for aggregate in runtime.aggregates.values():
+            # These people were in voice before the server restarted.
+            for state in aggregate.snapshot.voice_states.values() if aggregate.snapshot else ():
+                self._expect_connection(state)
+
+    @property
+    def participants(self) -> Mapping[str, Participant]:
+        """All seats by voice session."""
+        return self._participants.by_session
+
+    # Joining and leaving
+
+    async def join(self, request: VoiceIdentify) -> Participant | None:
+        """Return a new seat, or None if the token is not valid."""
+        aggregate_id = request.server_id
+        params: dict[str, int | str] = {"home_id": aggregate_id}
+        token = VoiceToken(request.user_id, request.session_id, request.token)
+        try:
+            result = await dispatch(self.runtime, OPERATIONS["enter_voice"], SYSTEM, params, token)
+        except ApiError as exc:
+            logger.info("voice refused user=%d code=%d", request.user_id, exc.error.code)
+            return None
+        media = await self._ensure_media()
+        if self._wait_synced is not None:
+            await self._follow(aggregate_id)
+            await self._wait_synced()
+        # Never await below: a commit could change the voice state in between.
+        aggregate = self.runtime.aggregates.get(aggregate_id)
+        snapshot = None if aggregate is None else aggregate.snapshot
+        state = None if snapshot is None else snapshot.voice_states.get(request.user_id)
+        if (
+            snapshot is None
+            or state is None
+            or state.node != self.node
+            or (state.session_id, state.channel_id) != (request.session_id, result.value)
+        ):
+            return None
+        old = self._participants.in_aggregate(aggregate_id).get(request.user_id)
+        if old is not None:
+            self._disconnect(old, SESSION_INVALID)
+        permissions, vad = self._resolve_permissions(snapshot, state)
+        peer = media.join(state.channel_id, request.user_id, permissions)
+        participant = Participant(
+            aggregate_id, request, state.channel_id, peer, self.runtime.clock.now()
+        )
+        participant.permissions, participant.vad = permissions, vad
+        self._participants.add(participant)
+        self._waiting.pop((aggregate_id, participant.user_id), None)
+        self._apply_permissions(participant)
+        self.events.broadcast_join(participant)
+        return participant
+
+    async def _ensure_media(self) -> MediaBackend:
+        """Return the media server. The first call starts it. Raises OSError."""
+        async with self._media_lock:
+            if self.media is None:
+                self.media = await self._open_media(self.events)
+            return self.media
+
+    async def probe_routes(self) -> Sequence[MediaRoute]:
+        """Return the ways to the media server, to be tested. Raises OSError if it cannot start."""
+        return await (await self._ensure_media()).probe_routes()
+
+    def introduce(self, participant: Participant) -> None:
+        """Tell a client that can receive media about the room, and tell the room about it."""
+        self.events.introduce(participant)
+        self.p2p.reconcile(participant.aggregate_id)
+
+    def resume(self, request: VoiceResume) -> Participant | None:
+        """Return the seat that a client continues, or None if it must identify again."""
+        participant = self.participants.get(request.session_id)
+        if participant is None or participant.aggregate_id != request.server_id:
+            return None
+        if not hmac.compare_digest(participant.token.encode(), request.token.encode()):
+            return None
+        # The client must allow a direct connection again.
+        self.p2p.allow(participant, on=False)
+        return participant if participant.missed(request.seq_ack) is not None else None
+
+    def hang_up(self, participant: Participant) -> None:
+        """End a seat whose client closed its connection. It cannot be resumed."""
+        self._remove(participant)
+        state = self._state(participant)
+        if state is not None:
+            # Libraries connect again with a new token, so the voice state stays for a while.
+            now = self.runtime.clock.now()
+            key = (participant.aggregate_id, participant.user_id)
+            self._waiting.setdefault(
+                key, (participant.session_id, state.channel_id, now + RESUME_TIMEOUT_S)
+            )
+
+    def _on_media_lost(self, participant: Participant, reason: str) -> None:
+        """End the voice state of somebody whose media has failed. They must join again."""
+        logger.info("media lost user=%d why=%s", participant.user_id, reason)
+        self._leave(participant.aggregate_id, participant.user_id, participant.session_id)
+
+    def _on_media_crashed(self, participant: Participant) -> None:
+        """Let somebody reconnect whose voice process crashed.
+
+        The voice state stays, and the client gets a new token.
+        """
+        participant.is_sharing_screen = False
+        self.hang_up(participant)
+        self._dismiss(participant)
+        self._call(
+            "readmit_voice", participant.aggregate_id, participant.user_id, participant.session_id
+        )
+
+    def _set_streaming(self, participant: Participant, on: bool) -> None:
+        """Note in the voice state whether somebody shares a screen."""
+        self._call(
+            "set_streaming",
+            participant.aggregate_id,
+            participant.user_id,
+            participant.session_id,
+            on=int(on),
+        )
+
+    def _disconnect(self, participant: Participant, code: int) -> None:
+        """Remove somebody from the room first, then close their socket."""
+        self._remove(participant)
+        if participant.connection is not None:
+            connection, participant.connection = participant.connection, None
+            connection.close(code)
+
+    def _dismiss(self, participant: Participant) -> None:
+        """Remove somebody from the room who gets a new token, and close their socket."""
+        # In a cluster, the node that forwards the socket delays the close code.
+        if participant.is_browser or self.node or participant.connection is None:
+            self._disconnect(participant, DISCONNECTED)
+            return
+        self._remove(participant)
+        connection, participant.connection = participant.connection, None
+        connection.dismiss()
+
+    def _remove(self, participant: Participant) -> None:
+        """Remove a seat and its peer. It may be called again."""
+        if self.participants.get(participant.session_id) is not participant:
+            return
+        # Closing the peer still causes messages about the seat.
+        participant.peer.close()
+        self._participants.remove(participant)
+        self.events.broadcast_leave(participant)
+        self.p2p.reconcile(participant.aggregate_id)
+        if participant.is_sharing_screen:
+            self._set_streaming(participant, False)
+
+    def _leave(self, aggregate_id: int, user_id: int, session_id: str) -> None:
+        self._call("leave_voice", aggregate_id, user_id, session_id)
+
+    def _call(
+        self, name: str, aggregate_id: int, user_id: int, session_id: str, **extra: int
+    ) -> None:
+        """Call an operation on a voice state. It does nothing if the connection is not current."""
+        params = {"home_id": aggregate_id, "user_id": user_id, "session_id": session_id}
+        call_in_background(self.runtime, name, **params, node=self.node, **extra)
+
+    # Rights
+
+    def receive(
+        self, aggregate: Aggregate | None, before: VisibilityIndex | None, commit: Commit
+    ) -> None:
+        """Apply a commit. New rights are valid from the next packet on."""
+        for entity in commit.save:
+            if isinstance(entity, VoiceState):
+                self._expect_connection(entity)
+        for entity in commit.delete:
+            if isinstance(entity, VoiceState):
+                self._waiting.pop((entity.home_id, entity.user_id), None)
+        self.p2p.apply_commit(commit)
+        participants = self._participants.in_aggregate(commit.aggregate_id)
+        if not participants:
+            return
+        snapshot = None if aggregate is None else aggregate.snapshot
+        if snapshot is None:
+            self._on_aggregate_lost(commit.aggregate_id)
+            return
+        changed = [
+            entity
+            for entity in (*commit.save, *commit.delete)
+            if isinstance(entity, VoiceState | Member)
+        ]
+        if commit.changes_visibility or any(entity.user_id in participants for entity in changed):
+            for participant in list(participants.values()):
+                self._reconcile(participant, snapshot)
+        if changed:
+            self.p2p.reconcile(commit.aggregate_id)
+
+    def _on_aggregate_lost(self, aggregate_id: int) -> None:
+        """Handle an aggregate that was deleted, or whose copy is out of date."""
+        if not self.node:
+            self._reconcile_all(aggregate_id)
+            return
+        for participant in self._participants.in_aggregate(aggregate_id).values():
+            participant.permissions = NO_PERMISSIONS
+            self._apply_permissions(participant)
+
+        async def load() -> None:
+            await self._follow(aggregate_id)
+            self._reconcile_all(aggregate_id)
+
+        self.runtime.tasks.start(load(), name="voice-home")
+
+    async def _follow(self, aggregate_id: int) -> None:
+        with suppress(ApiError):
+            await self.runtime.load_aggregate(aggregate_id)
+
+    def _reconcile_all(self, aggregate_id: int) -> None:
+        aggregate = self.runtime.aggregates.get(aggregate_id)
+        for participant in list(self._participants.in_aggregate(aggregate_id).values()):
+            if aggregate is None or aggregate.snapshot is None:
+                self._disconnect(participant, DISCONNECTED)
+            else:
+                self._reconcile(participant, aggregate.snapshot)
+        self.p2p.reconcile(aggregate_id)
+
+    def readmit(self) -> None:
+        """Send new tokens to people who must still connect. A new owner knows no older ones."""
+        for (aggregate_id, user_id), (session_id, _, _) in self._waiting.items():
+            self._call("readmit_voice", aggregate_id, user_id, session_id)
+
+    def set_trusted(self, trusted: bool) -> None:
+        """Say whether the rights in this process are current. If not, nothing is forwarded."""
+        if trusted != self._trusted:
+            self._trusted = trusted
+            for participant in self.participants.values():
+                self._apply_permissions(participant)
+
+    def _expect_connection(self, state: VoiceState) -> None:
+        """Expect the connection of somebody who joined a channel."""
+        participant = self.participants.get(state.session_id)
+        if state.node != self.node:
+            self._waiting.pop((state.home_id, state.user_id), None)
+        elif participant is None or participant.channel_id != state.channel_id:
+            deadline = self.runtime.clock.now() + CONNECT_TIMEOUT_S
+            key = (state.home_id, state.user_id)
+            known = self._waiting.get(key)
+            if known is None or known[:2] != (state.session_id, state.channel_id):
+                self._waiting[key] = (state.session_id, state.channel_id, deadline)
+
+    def _reconcile(self, participant: Participant, snapshot: Snapshot) -> None:
+        """Update the rights of a seat, or end it if its voice state has ended or moved."""
+        state = snapshot.voice_states.get(participant.user_id)
+        if state is None or state.session_id != participant.session_id:
+            self._disconnect(
+                participant, CALL_TERMINATED if snapshot.guild is None else DISCONNECTED
+            )
+        elif (state.channel_id, state.node) != (participant.channel_id, self.node):
+            self._dismiss(participant)
+        else:
+            participant.permissions, participant.vad = self._resolve_permissions(snapshot, state)
+            self._apply_permissions(participant)
+            if participant.speaking and not participant.permissions.audio_in:
+                self.events.broadcast_speaking(participant, 0)
+
+    def _resolve_permissions(
+        self, snapshot: Snapshot, state: VoiceState
+    ) -> tuple[MediaPermissions, bool]:
+        """Return what somebody may do with media, and whether they may use voice activity."""
+        wall_ms = self.runtime.wall_ms()
+        vad = True
+        member = snapshot.members.get(state.user_id)
+        channel = snapshot.channels.get(state.channel_id)
+        if snapshot.guild is not None and member is not None:
+            vad = bool(resolve_permissions(snapshot, member, channel, wall_ms) & P.USE_VAD)
+        return MediaPermissions(*media_permissions(snapshot, state, wall_ms)), vad
+
+    def _apply_permissions(self, participant: Participant) -> None:
+        """Apply the rights. Without voice activity, people are heard while their client says so."""
+        permissions = participant.permissions if self._trusted else NO_PERMISSIONS
+        if not participant.vad and not participant.claims_speaking:
+            permissions = permissions._replace(audio_in=False)
+        participant.peer.set_permissions(permissions)
+
+    def _state(self, participant: Participant) -> VoiceState | None:
+        aggregate = self.runtime.aggregates.get(participant.aggregate_id)
+        if aggregate is None or aggregate.snapshot is None:
+            return None
+        state = aggregate.snapshot.voice_states.get(participant.user_id)
+        return state if state is not None and state.session_id == participant.session_id else None
+
+    # Messages of clients
+
+    def set_speaking(self, participant: Participant, speaking: int) -> None:
+        """Note whether somebody speaks (opcode 5). Priority needs PRIORITY_SPEAKER."""
+        speaking &= (
+            SPEAKING_FLAGS if participant.permissions.priority else SPEAKING_FLAGS & ~PRIORITY
+        )
+        participant.active_at = self.runtime.clock.now()
+        participant.claims_speaking = bool(speaking)
+        # The media server measures the loudness of browsers itself.
+        if not participant.is_browser or not speaking:
+            self.events.broadcast_speaking(participant, speaking)
+        if not participant.vad:
+            self._apply_permissions(participant)
+
+    def label_streams(self, participant: Participant, kinds: Mapping[str, str]) -> None:
+        """Note which sections of a browser's offer are screens (opcode 12)."""
+        participant.peer.label_streams(
+            {mid: "screen" if kind == "screen" else "video" for mid, kind in kinds.items()}
+        )
+
+    # Time
+
+    def detach(self, participant: Participant, connection: ParticipantConnection) -> None:
+        """Note that a seat has lost its socket. The client may resume."""
+        if participant.connection is connection:
+            participant.connection = None
+            participant.detached_seq = participant.replay.last
+            participant.detached_at = self.runtime.clock.now()
+            self.p2p.allow(participant, on=False)
+
+    def sweep(self) -> None:
+        """Do what is due. Called each second.
+
+        People who did not connect or come back leave voice. Idle people move to the AFK channel.
+        Rooms are told who watches which screen.
+        """
+        now = self.runtime.clock.now()
+        for (aggregate_id, user_id), (session_id, _, deadline) in list(self._waiting.items()):
+            if now >= deadline:
+                del self._waiting[aggregate_id, user_id]
+                self._leave(aggregate_id, user_id, session_id)
+        for participant in list(self.participants.values()):
+            if participant.connection is None and now - participant.detached_at > RESUME_TIMEOUT_S:
+                self._remove(participant)
+                self._leave(participant.aggregate_id, participant.user_id, participant.session_id)
+        for participant in self.participants.values():
+            if participant.watchers_changed:
+                self.events.broadcast_streams(participant)
+        if now - self._afk_at >= AFK_CHECK_INTERVAL_S:
+            self._afk_at = now
+            self._move_idle(now)
+
+    def _move_idle(self, now: float) -> None:
+        """Move people to the AFK channel who are silent and whose clients are idle."""
+        for aggregate_id, participants in self._participants.aggregates().items():
+            aggregate = self.runtime.aggregates.get(aggregate_id)
+            guild = (
+                None
+                if aggregate is None or aggregate.snapshot is None
+                else aggregate.snapshot.guild
+            )
+            if guild is None or guild.afk_channel_id is None:
+                continue
+            for participant in participants.values():
+                silent = now - participant.active_at >= guild.afk_timeout
+                if (
+                    silent
+                    and participant.channel_id != guild.afk_channel_id
+                    and self._is_afk(participant.user_id)
+                ):
+                    call_in_background(
+                        self.runtime,
+                        "move_to_afk",
+                        home_id=aggregate_id,
+                        user_id=participant.user_id,
+                    )
+
+    def health(self) -> Sequence[MediaHealth]:
+        """Return the state of each voice process, or nothing before the first client."""
+        return () if self.media is None else self.media.health()
+
+    async def close(self) -> None:
+        """Disconnect everyone.
+
+        After code 4014 libraries wait until the restarted server tells them where to connect.
+        After any other code discord.py calls a gateway that is gone.
+        """
+        self.closing = True
+        for participant in list(self.participants.values()):
+            self._disconnect(participant, DISCONNECTED)
+        for connection in list(self.connections):
+            connection.close(GOING_AWAY)
+        if self.media is not None:
+            await self.media.close()

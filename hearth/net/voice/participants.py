@@ -1,0 +1,176 @@
+"""Seats: the voice sessions of this process.
+
+A seat is one user's place in one voice room. It survives a lost socket for a few seconds.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, Protocol
+
+import msgspec
+
+from hearth.core.voice.ports import MediaPeer, MediaPermissions
+from hearth.net.voice.protocol import VoiceIdentify
+
+_encode = msgspec.json.Encoder().encode
+
+
+class ParticipantConnection(Protocol):
+    """A client's socket."""
+
+    def write(self, data: bytes) -> None:
+        """Send one text message."""
+        ...
+
+    def close(self, code: int) -> None:
+        """Close the socket with a code."""
+        ...
+
+    def dismiss(self) -> None:
+        """Close the socket with code 4014, after the client has had time to get a new token."""
+        ...
+
+
+class ReplayBuffer:
+    """The numbered messages of a voice session. Unacknowledged ones are kept for a resume."""
+
+    __slots__ = ("_base", "_messages")
+
+    MAX_MESSAGES = 256
+    """Maximum messages that are kept."""
+
+    def __init__(self) -> None:
+        self._base = 0
+        """The number before the first message that is kept."""
+        self._messages: list[bytes] = []
+
+    def append(self, op: int, d: bytes) -> bytes:
+        """Return a message with the next number. The first is 1."""
+        message = b'{"op":%d,"d":%b,"seq":%d}' % (op, d, self.last + 1)
+        self._messages.append(message)
+        if len(self._messages) > self.MAX_MESSAGES:
+            self._base += 1
+            del self._messages[0]
+        return message
+
+    @property
+    def last(self) -> int:
+        """The number of the newest message."""
+        return self._base + len(self._messages)
+
+    def acknowledge(self, seq: int) -> None:
+        """Forget the messages up to `seq`: the client has them."""
+        if self._base < seq <= self.last:
+            del self._messages[: seq - self._base]
+            self._base = seq
+
+    def after(self, seq: int) -> list[bytes] | None:
+        """Return the messages after `seq`, or None if some are lost. -1 returns all."""
+        seq = max(seq, 0)
+        if not self._base <= seq <= self.last:
+            return None
+        return self._messages[seq - self._base :]
+
+
+class Participant:
+    """One user's place in one voice room, with or without a socket."""
+
+    def __init__(
+        self,
+        aggregate_id: int,
+        identify: VoiceIdentify,
+        channel_id: int,
+        peer: MediaPeer,
+        now: float,
+    ) -> None:
+        self.aggregate_id = aggregate_id
+        self.user_id = identify.user_id
+        self.session_id = identify.session_id
+        self.token = identify.token
+        self.channel_id = channel_id
+        self.peer = peer
+        self.replay = ReplayBuffer()
+        self.connection: ParticipantConnection | None = None
+        self.detached_at = now
+        """When the socket was lost."""
+        self.detached_seq = 0
+        """The number of the last message before that."""
+        self.user_agent = ""
+        self.active_at = now
+        """When the user last spoke."""
+        self.is_browser = False
+        """Whether the client is a browser. Otherwise it is a bot."""
+        self.speaking = 0
+        """The speaking flags that others were told last."""
+        self.claims_speaking = False
+        """Whether the client says that the user speaks, as with push-to-talk."""
+        self.is_sharing_screen = False
+        """Whether the user shares a screen."""
+        self.watchers_changed = False
+        """Whether the room must be told who watches the user's screens."""
+        self.slots: dict[str, tuple[int, int]] = {}
+        """MID of a section of the browser's offer → the user and the stream that it carries."""
+        self.allows_p2p = False
+        """Whether the client allows a direct connection."""
+        self.permissions = MediaPermissions(False, False, False, False)
+        self.vad = True
+        """Whether the user may use voice activity instead of push-to-talk."""
+
+    def missed(self, seq_ack: int | None) -> list[bytes] | None:
+        """Return the messages to replay on a resume, or None if some are no longer kept."""
+        if seq_ack is None:
+            seq_ack = self.detached_seq if self.connection is None else self.replay.last
+        return self.replay.after(seq_ack)
+
+    def send(self, op: int, d: Any) -> None:
+        """Send a message that the client gets even if its socket is lost."""
+        message = self.replay.append(op, _encode(d))
+        if self.connection is not None:
+            self.connection.write(message)
+
+
+class ParticipantRegistry:
+    """All seats, found by voice session, by aggregate and user, or by peer of the media server."""
+
+    def __init__(self) -> None:
+        self.by_session: dict[str, Participant] = {}
+        self._by_aggregate: dict[int, dict[int, Participant]] = {}
+        self._by_peer: dict[MediaPeer, Participant] = {}
+
+    def add(self, participant: Participant) -> None:
+        """Add a seat."""
+        self.by_session[participant.session_id] = participant
+        self._by_aggregate.setdefault(participant.aggregate_id, {})[participant.user_id] = (
+            participant
+        )
+        self._by_peer[participant.peer] = participant
+
+    def remove(self, participant: Participant) -> None:
+        """Remove a seat."""
+        del self.by_session[participant.session_id]
+        del self._by_peer[participant.peer]
+        by_user = self._by_aggregate[participant.aggregate_id]
+        del by_user[participant.user_id]
+        if not by_user:
+            del self._by_aggregate[participant.aggregate_id]
+
+    def aggregates(self) -> Mapping[int, Mapping[int, Participant]]:
+        """Return the seats of each aggregate, by user ID."""
+        return self._by_aggregate
+
+    def in_aggregate(self, aggregate_id: int) -> Mapping[int, Participant]:
+        """Return the seats of a guild or private channel, by user ID."""
+        return self._by_aggregate.get(aggregate_id, {})
+
+    def for_peer(self, peer: MediaPeer) -> Participant | None:
+        """Return the seat of a peer of the media server."""
+        return self._by_peer.get(peer)
+
+    def others(self, participant: Participant) -> list[Participant]:
+        """Return the other seats of the same room."""
+        return [
+            other
+            for other in self._by_aggregate.get(participant.aggregate_id, {}).values()
+            if other is not participant and other.channel_id == participant.channel_id
+        ]

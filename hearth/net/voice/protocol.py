@@ -1,0 +1,285 @@
+"""The protocol of one connection to the voice gateway, without I/O.
+
+(Discord topic "Voice connections", versions 4 to 9; discord-userdoccers, "Voice Connections".)
+`receive` handles one complete message, and `tick` the passing of time. Times are monotonic seconds.
+"""
+
+from typing import Any
+
+import msgspec
+from msgspec import Struct
+
+from hearth.core.serialization import Snowflake
+from hearth.net.voice.p2p_signals import P2P_OPCODE, P2pSignal
+
+HEARTBEAT_INTERVAL_S = 13.75
+"""The heartbeat interval that clients are told."""
+
+HEARTBEAT_TIMEOUT_S = HEARTBEAT_INTERVAL_S * 3
+"""A client that sends no heartbeat for this time is disconnected."""
+
+IDENTIFY_TIMEOUT_S = 15.0
+"""How long a client may take to identify."""
+
+RATE_LIMIT, RATE_WINDOW_S = 120, 60.0
+MAX_MESSAGE_BYTES = 16 * 1024
+MAX_SDP_BYTES = 64 * 1024
+
+IDENTIFY, SELECT_PROTOCOL, READY, HEARTBEAT, SESSION_DESCRIPTION, SPEAKING = 0, 1, 2, 3, 4, 5
+HEARTBEAT_ACK, RESUME, HELLO, RESUMED, CLIENTS_CONNECT, VIDEO, CLIENT_DISCONNECT = (
+    6, 7, 8, 9, 11, 12, 13,
+)  # fmt: skip
+MEDIA_SINK_WANTS = 15
+IGNORED_OPCODES = frozenset({14, 16, 17, 18, 19, 20, *range(21, 32)})
+"""Opcodes for features that Hearth lacks, such as DAVE. They are ignored."""
+
+UNKNOWN_OPCODE, DECODE_ERROR, NOT_AUTHENTICATED, AUTHENTICATION_FAILED = 4001, 4002, 4003, 4004
+ALREADY_AUTHENTICATED, SESSION_INVALID, TIMED_OUT, SERVER_NOT_FOUND = 4005, 4006, 4009, 4011
+UNKNOWN_PROTOCOL, DISCONNECTED, UNKNOWN_MODE, BAD_REQUEST = 4012, 4014, 4016, 4020
+RATE_LIMITED, CALL_TERMINATED = 4021, 4022
+GOING_AWAY = 1001
+
+CLOSE_REASONS = {
+    UNKNOWN_OPCODE: "Unknown opcode.",
+    DECODE_ERROR: "Failed to decode payload.",
+    NOT_AUTHENTICATED: "Not authenticated.",
+    AUTHENTICATION_FAILED: "Authentication failed.",
+    ALREADY_AUTHENTICATED: "Already authenticated.",
+    SESSION_INVALID: "Session is no longer valid.",
+    TIMED_OUT: "Session timeout.",
+    SERVER_NOT_FOUND: "Server not found.",
+    UNKNOWN_PROTOCOL: "Unknown protocol.",
+    DISCONNECTED: "Disconnected.",
+    UNKNOWN_MODE: "Unknown encryption mode.",
+    BAD_REQUEST: "Bad request.",
+    RATE_LIMITED: "Disconnected, rate limited.",
+    CALL_TERMINATED: "Disconnected, call terminated.",
+    GOING_AWAY: "Going away.",
+}
+
+
+class VoiceClientInfo(Struct, array_like=True):
+    """A client of the voice gateway, as its upgrade request shows it. Nodes pass it on."""
+
+    ip: str
+    """Its address, or empty if unknown."""
+    media_ip: str
+    """The address that it should send media to."""
+    user_agent: str = ""
+
+
+class VoiceIdentify(Struct, frozen=True):
+    """Opcode 0: join a room with the token from VOICE_SERVER_UPDATE."""
+
+    server_id: Snowflake
+    user_id: Snowflake
+    session_id: str
+    token: str
+    max_dave_protocol_version: int = 0
+    video: bool = False
+    streams: list[Any] = []
+    channel_id: Snowflake | None = None
+
+
+class VoiceResume(Struct, frozen=True):
+    """Opcode 7: continue a voice session after the message `seq_ack`."""
+
+    server_id: Snowflake
+    session_id: str
+    token: str
+    seq_ack: int | None = None
+    """Clients before version 8 do not send it."""
+
+
+class UdpProtocolData(Struct, frozen=True):
+    """A bot's choice of encryption. Its address is ignored, because its datagrams show the real
+    one."""
+
+    mode: str
+    address: str = ""
+    port: int = 0
+
+
+class SelectProtocol(Struct, frozen=True):
+    """Opcode 1: `udp` with an encryption mode, or `webrtc` with an offer."""
+
+    protocol: str
+    data: UdpProtocolData | str | None = None
+    rtc_connection_id: str | None = None
+    rev: int | None = None
+    sdp: str | None = None
+
+
+class VoiceHeartbeat(Struct, frozen=True):
+    """Opcode 3, answered by opcode 6. `seq_ack` is the newest numbered message that arrived."""
+
+    nonce: int
+    seq_ack: int | None = None
+    is_object: bool = True
+    """Whether the answer is an object, as from version 8 on."""
+
+
+class Speaking(Struct, frozen=True):
+    """Opcode 5: speaking flags."""
+
+    speaking: int | bool = 0
+    delay: int = 0
+    ssrc: int | None = None
+
+
+class VideoStream(Struct, frozen=True):
+    """A stream that a client publishes in a section of its offer."""
+
+    type: str = "video"
+    mid: str | None = None
+    rid: str | None = None
+    active: bool = True
+
+
+class VideoUpdate(Struct, frozen=True):
+    """Opcode 12: everything that a client publishes."""
+
+    audio_ssrc: int = 0
+    video_ssrc: int = 0
+    rtx_ssrc: int = 0
+    streams: list[VideoStream] = []
+
+
+class MediaSinkWants(Struct, frozen=True):
+    """Opcode 15: the streams that a viewer shows, by SSRC."""
+
+    others: int
+    wanted: dict[int, int]
+    pixels: dict[int, int]
+
+
+class CloseVoice(Struct, frozen=True):
+    """Close the connection with this code."""
+
+    code: int
+
+
+VoiceAction = (
+    VoiceIdentify
+    | VoiceResume
+    | SelectProtocol
+    | VoiceHeartbeat
+    | Speaking
+    | VideoUpdate
+    | MediaSinkWants
+    | P2pSignal
+    | CloseVoice
+)
+
+
+class _Payload(Struct, frozen=True):
+    op: int
+    d: msgspec.Raw = msgspec.Raw(b"null")
+
+
+class _HeartbeatData(Struct, frozen=True):
+    t: int
+    seq_ack: int | None = None
+
+
+def _decode(form: Any, d: bytes) -> Any:
+    return msgspec.json.decode(d, type=form, strict=False)
+
+
+class VoiceProtocol:
+    """The state of one connection: whether it has identified, its last heartbeat, and its rate
+    limit."""
+
+    __slots__ = (
+        "_heartbeat_at",
+        "_message_count",
+        "_started_at",
+        "_window_start",
+        "is_identified",
+        "rate_limit",
+    )
+
+    def __init__(self, now: float, *, rate_limit: int = RATE_LIMIT) -> None:
+        self.is_identified = False
+        """Whether the client has identified or resumed."""
+        self.rate_limit = rate_limit
+        self._started_at = now
+        self._heartbeat_at = now
+        self._window_start = now
+        self._message_count = 0
+
+    def receive(self, text: bytes, now: float, *, binary: bool = False) -> VoiceAction | None:
+        """Return what to do about a message, or None for nothing."""
+        if now - self._window_start >= RATE_WINDOW_S:
+            self._window_start, self._message_count = now, 0
+        self._message_count += 1
+        if self._message_count > self.rate_limit:
+            return CloseVoice(RATE_LIMITED)
+        if binary:
+            return None  # Only DAVE uses binary messages, and Hearth does not offer it.
+        try:
+            payload = _decode(_Payload, text)
+            if len(text) > MAX_MESSAGE_BYTES and payload.op not in _SDP_OPCODES:
+                return CloseVoice(DECODE_ERROR)
+            return self._handle_opcode(payload.op, bytes(payload.d), now)
+        except (msgspec.DecodeError, RecursionError, ValueError):
+            return CloseVoice(DECODE_ERROR)
+
+    def _handle_opcode(self, op: int, d: bytes, now: float) -> VoiceAction | None:
+        if op == HEARTBEAT:
+            self._heartbeat_at = now
+            beat = _decode(_HeartbeatData | int | None, d)
+            if isinstance(beat, _HeartbeatData):
+                return VoiceHeartbeat(beat.t, beat.seq_ack)
+            return VoiceHeartbeat(beat or 0, is_object=False)
+        if op in (IDENTIFY, RESUME):
+            request = _decode(VoiceIdentify if op == IDENTIFY else VoiceResume, d)
+            if self.is_identified:
+                return CloseVoice(ALREADY_AUTHENTICATED)
+            self.is_identified = True
+            return request
+        if op in IGNORED_OPCODES:
+            return None
+        if op not in _PAYLOAD_TYPES and op != MEDIA_SINK_WANTS:
+            return CloseVoice(UNKNOWN_OPCODE)
+        if not self.is_identified:
+            return CloseVoice(NOT_AUTHENTICATED)
+        if op == MEDIA_SINK_WANTS:
+            return _parse_sink_wants(_decode(dict[str, Any], d))
+        return _decode(_PAYLOAD_TYPES[op], d)
+
+    def wake_at(self) -> float:
+        """Return when `tick` is due."""
+        if not self.is_identified:
+            return self._started_at + IDENTIFY_TIMEOUT_S
+        return self._heartbeat_at + HEARTBEAT_TIMEOUT_S
+
+    def tick(self, now: float) -> VoiceAction | None:
+        """Close a connection that sends no heartbeats, or never identified."""
+        return CloseVoice(TIMED_OUT) if now >= self.wake_at() else None
+
+
+_PAYLOAD_TYPES: dict[int, Any] = {
+    SELECT_PROTOCOL: SelectProtocol,
+    SPEAKING: Speaking,
+    VIDEO: VideoUpdate,
+    P2P_OPCODE: P2pSignal,
+}
+_SDP_OPCODES = frozenset({SELECT_PROTOCOL, P2P_OPCODE})
+"""Opcodes that may contain session descriptions."""
+
+_MAX_SINK_WANTS = 256
+
+
+def _parse_sink_wants(d: dict[str, Any]) -> MediaSinkWants:
+    """Read opcode 15: "any", one quality per SSRC, and "pixelCounts". Raises ValueError."""
+    numbers = dict[int, int]
+    pixels = msgspec.convert(d.pop("pixelCounts", {}), dict[str, float])
+    others = msgspec.convert(d.pop("any", 0), int, strict=False)
+    if max(len(d), len(pixels)) > _MAX_SINK_WANTS:
+        raise ValueError("too many")
+    return MediaSinkWants(
+        others,
+        msgspec.convert({k: v for k, v in d.items() if k.isdecimal()}, numbers, strict=False),
+        {int(ssrc): int(count) for ssrc, count in pixels.items()},
+    )

@@ -1,0 +1,567 @@
+"""The side of a worker that owns nothing: it asks the owner, and follows the owner's commits."""
+
+import asyncio
+import logging
+from collections.abc import Awaitable, Callable, Collection, Iterable, Sequence
+from contextlib import suppress
+from functools import partial
+from pathlib import Path
+
+import msgspec
+from msgspec import Struct
+
+from hearth.core.commits import Commit, decode_commit
+from hearth.core.errors import INTERNAL, SHUTTING_DOWN, ApiError
+from hearth.core.fingerprints import fingerprint_format
+from hearth.core.guilds.models import Snapshot
+from hearth.core.messages.files.attachments import Upload
+from hearth.core.operations import OPERATIONS, OperationResult, Principal
+from hearth.core.ports.workers import LeaderChangedError
+from hearth.core.rate_limits import RateLimitStatus
+from hearth.net.workers.backlog import RequestBacklog
+from hearth.net.workers.connection import FrameKind, PeerClosedError, RemoteError, RpcConnection
+from hearth.net.workers.leader import NO_ROW, SUPPORTS_BATCHES, LeaderInfo, RefollowRequest
+from hearth.net.workers.log_reads import FetchRead
+from hearth.net.workers.session_transfer import SessionTransfers, TransferBarrier
+from hearth.runtime import rpc
+from hearth.runtime.bus import MemoryBus
+from hearth.util.tasks import BackgroundTasks
+
+logger = logging.getLogger(__name__)
+
+_encode = msgspec.msgpack.encode
+_decode = msgspec.msgpack.decode
+_decode_logged = msgspec.msgpack.Decoder(tuple[int, list[bytes]]).decode
+
+FAILOVER_TIMEOUT_S = 30.0
+"""Time for which calls wait for a new owner."""
+
+STATUS_TIMEOUT_S = 10.0
+"""Time for the owner to tell how it is. A call can take longer."""
+
+TRANSFER_TIMEOUT_S = 25.0
+"""Time for the owner to find or move sessions. The other workers have less."""
+
+STOP_TIMEOUT_S = 20.0
+"""Time for which this worker waits until the owner has stopped."""
+
+BACKLOG_SEND_TIMEOUT_S, BACKLOG_RESPONSE_TIMEOUT_S = 5.0, 2.0
+"""Maximum times for which other work waits until the backlog is sent, and until it is answered.
+
+That work announces presences, which other workers remove after `OFFLINE_DELAY_S`.
+"""
+
+RETRY_DELAY_S = 0.02
+
+PRESENCE_LINGER_S = 0.02
+"""Time for which presences of new sessions are gathered, so that they wake the owner less often."""
+
+ERROR_DELAY_S = 1.0
+"""Pause after an unexpected error, before the next attempt to go on with an owner."""
+
+
+class FailoverGap(Struct, frozen=True):
+    """The time in which a worker had no owner."""
+
+    complete: bool
+    """Whether the worker gets every commit of the present owner."""
+    is_new: bool = True
+    """Whether the owner is another one than before."""
+    missed: Sequence[Commit] = ()
+    """Events of messages that former owners stored, but did not send."""
+    unrecoverable: Collection[int] = ()
+    """Aggregates with missed events that nobody can repeat."""
+    rows: tuple[int, int] | None = None
+    """On one machine: the worker lacks the journal's rows after the first, up to the second."""
+
+
+class LeaderClient:
+    """The wire to the owner at `path`, for the worker `number`, whose version has `migrations`.
+
+    It is also the placement of this worker, because the owner has every aggregate. Commits arrive
+    on `bus`. If the owner ends, the line connects to the next one, and holds its commits back until
+    `compare` has compared all copies with it.
+    """
+
+    def __init__(
+        self, path: Path, number: int, migrations: int, bus: MemoryBus, tasks: BackgroundTasks
+    ) -> None:
+        self._path = path
+        self.number = number
+        self._migrations = migrations
+        self.bus = bus
+        self.tasks = tasks
+        self._connection = self._new_connection()
+        self._connected = asyncio.Event()
+        self._backlog = RequestBacklog()
+        self._buffered: list[Commit | Callable[[], None]] | None = None
+        """Commits of a new owner, and turns between them, that wait for `compare`."""
+        self._buffered_by_aggregate: dict[int, list[Commit]] = {}
+        self._missed = False
+        """Whether commits were held for an owner that has ended meanwhile."""
+        self._row = NO_ROW
+        """The last row of the journal whose events this worker has."""
+        self._synced = asyncio.Event()
+        """Set while nothing is held."""
+        self._synced.set()
+        self._task: asyncio.Task[None] | None = None
+        """Looks for the next owner, and compares all copies with it."""
+        self._resync_task: asyncio.Task[None] | None = None
+        self._closing = False
+        self._draining_connection: RpcConnection | None = None
+        """The wire of the last owner that has announced its end."""
+        self.has_crashed = False
+        """Whether the owner before the present one ended without announcing it."""
+        self.has_announced = True
+        """Whether the present owner was told all sessions of this worker."""
+        self._damaged: list[tuple[int, int]] = []
+        self.metrics: Callable[[], str] = str
+        """Returns the metrics of this process."""
+        self.revoke: Callable[[Commit], None] = lambda commit: None
+        """Forgets revoked tokens at once, also while commits wait."""
+        self.on_join: Callable[[], frozenset[int]] = frozenset
+        """Called before an owner is greeted. Returns the keys of all copies."""
+        self.info = LeaderInfo("", has_voice=False, complete=False)
+        """The last owner's facts."""
+        self.transfers: SessionTransfers | None = None
+        self._resync: Callable[[], Awaitable[None]] | None = None
+
+    async def connect(self) -> None:
+        """Connect to the owner, as soon as there is one."""
+        while not self._closing:
+            delay_s = RETRY_DELAY_S
+            try:
+                self.info = await self._handshake()
+                if self._connection.is_open:
+                    if self._resync is not None:
+                        self._backlog.limit()
+                    else:
+                        self._advance_row(self.info.row)
+                    self._connected.set()
+                    return
+            except OSError:
+                pass
+            except Exception:
+                self._connection.abort()
+                if self._resync is None:  # The start fails, and the launcher notices that.
+                    raise
+                logger.exception("owner not reached worker=%d", self.number)
+                delay_s = ERROR_DELAY_S
+            await asyncio.sleep(delay_s)
+
+    async def _handshake(self) -> LeaderInfo:
+        """Try once to open the wire. Raises OSError."""
+        self._connection = await self._connect_local()
+        self.on_join()
+        hello = SUPPORTS_BATCHES + self.number.to_bytes(2)
+        return _decode(await self._connection.request(FrameKind.HELLO, hello), type=LeaderInfo)
+
+    async def _connect_local(self) -> RpcConnection:
+        loop = asyncio.get_running_loop()
+        return (await loop.create_unix_connection(self._new_connection, str(self._path)))[1]
+
+    def _new_connection(self) -> RpcConnection:
+        return RpcConnection(self._on_frame, self._on_close)
+
+    def follow(self, resync: Callable[[], Awaitable[None]]) -> None:
+        """Connect to each next owner from now on, and `resync` all copies with its data."""
+        self._resync = resync
+        if not self._connection.is_open:  # The first owner has ended meanwhile.
+            self._start_reconnect(resync)
+
+    async def close(self) -> None:
+        """End the wire for good, once the owner has got everything."""
+        self._closing = True
+        await self._connection.close()
+
+    async def wait_synced(self) -> None:
+        """Wait until no commit waits for `compare`."""
+        await self._synced.wait()
+
+    async def wait_for_backlog(self) -> None:
+        """Wait until the owner has answered the calls that have piled up, but not for long."""
+        for done, timeout_s in (
+            (self._backlog.empty.wait, BACKLOG_SEND_TIMEOUT_S),
+            (self._connection.wait_idle, BACKLOG_RESPONSE_TIMEOUT_S),
+        ):
+            with suppress(TimeoutError):
+                async with asyncio.timeout(timeout_s):
+                    await done()
+
+    def gap(self) -> FailoverGap:
+        """Return what happened while this worker had no owner."""
+        complete, rows = self.info.complete and not self._missed, (self._row, self.info.row)
+        if NO_ROW in rows or self._row == self.info.row:
+            return FailoverGap(complete)
+        # Another version may have stored messages in a form that this one cannot read.
+        return FailoverGap(complete and self.info.migrations == self._migrations, rows=rows)
+
+    def buffered_commits(self, aggregate_id: int) -> Sequence[Commit]:
+        """Return the commits of an aggregate that wait for `compare`."""
+        return self._buffered_by_aggregate.get(aggregate_id, ())
+
+    def mark_resynced(self) -> None:
+        """Note that all copies go on with the present owner."""
+        self._missed, self._row = False, self.info.row
+
+    @property
+    def has_fingerprints(self) -> bool:
+        """Whether the owner sends fingerprints that this version can compare."""
+        return self.info.form == fingerprint_format()
+
+    async def refollow(self, aggregate_ids: list[int], *, is_urgent: bool) -> None:
+        """Return once the fingerprints of these aggregates were on the bus. Raises `ApiError`.
+
+        Deleted aggregates have none. Without `has_fingerprints`, `compare` has left nothing to do.
+        """
+        while True:
+            try:
+                async with asyncio.timeout(FAILOVER_TIMEOUT_S):
+                    while not (self._connected.is_set() and self._synced.is_set()):
+                        await self._wait_for_leader()
+                        await self._synced.wait()
+                if self.has_fingerprints:
+                    await self._connection.request(
+                        FrameKind.FOLLOW, _encode(RefollowRequest(aggregate_ids, is_urgent))
+                    )
+                return
+            except PeerClosedError:
+                await asyncio.sleep(RETRY_DELAY_S)
+            except (RemoteError, TimeoutError):
+                raise ApiError(SHUTTING_DOWN, headers={"Retry-After": "1"}) from None
+
+    def unfollow(self, aggregate_ids: Iterable[int]) -> None:
+        """Let the owner forget that this worker follows these aggregates."""
+        self._connection.send(FrameKind.UNFOLLOW, _encode(list(aggregate_ids)))
+
+    def report_lost_client(self, user_id: int, last_seen: float) -> None:
+        """Tell the owner of a client that vanished; see `runtime.activity`."""
+        self._connection.send(FrameKind.VANISHED, _encode((user_id, last_seen)))
+
+    def report_damaged(self, location: tuple[int, int]) -> None:
+        """Let this owner and each later one read a damaged message, so that they report it."""
+        self._damaged.append(location)
+        self._send_damaged([location])
+
+    def _send_damaged(self, damaged: list[tuple[int, int]]) -> None:
+        if damaged and self.is_synced:
+            self._connection.send(FrameKind.READ, _encode(FetchRead(damaged)))
+
+    async def flush(self) -> None:
+        """Let the owner write all read marks to SQL."""
+        await self._request(FrameKind.FLUSH)
+
+    async def hand_over(self, sessions: bytes) -> None:
+        """Let another worker bring these sessions to itself."""
+        await self._request(FrameKind.INHERIT, sessions, retry=False, timeout_s=TRANSFER_TIMEOUT_S)
+
+    async def wait_for_shutdown(self) -> bool:
+        """Wait for the last commit if the server stops; return False if only this worker does."""
+        try:
+            return bool(await self._request(FrameKind.LAST, timeout_s=STOP_TIMEOUT_S))
+        except ApiError:
+            return False
+
+    async def retain_blob(self, hash: bytes) -> None:
+        """Let the owner keep a file."""
+        await self._request(FrameKind.KEEP, hash)
+
+    async def unready_reason(self) -> str | None:
+        """Return why the server should get no requests now."""
+        if not self._connected.is_set():
+            return "no owner"
+        return (await self._request(FrameKind.UNREADY, timeout_s=STATUS_TIMEOUT_S)).decode() or None
+
+    async def collect_metrics(self) -> str:
+        """Return the metrics of the whole server."""
+        return (await self._request(FrameKind.REPORT, timeout_s=STATUS_TIMEOUT_S)).decode()
+
+    # The placement and the link: see `core.ports.processes`
+
+    def leader_for(self, aggregate_id: int) -> "LeaderClient":
+        """Return this line: no aggregate is here."""
+        return self
+
+    @property
+    def is_synced(self) -> bool:
+        """Whether the copies follow an owner whose stored forms this version knows."""
+        is_known = self.info.migrations == self._migrations
+        return is_known and self._buffered is None and self._connected.is_set()
+
+    async def call(
+        self,
+        name: str,
+        caller: Principal,
+        params: dict[str, int | str],
+        body: Struct | None,
+        query: Struct | None,
+        reason: str | None,
+        uploads: Sequence[Upload] = (),
+    ) -> OperationResult:
+        """Run an operation in the owner.
+
+        If the owner ends during the call, operations that change nothing run again in the next
+        owner, and so do messages with an enforced nonce. Others are refused with a 503, because
+        they may have taken effect.
+        """
+        frame = rpc.encode_call(name, caller, params, body, query, reason, uploads)
+        operation = OPERATIONS.get(name)
+        retry = operation is None or operation.method in ("", "GET") or _is_idempotent(body)
+        is_presence = name in ("set_session_presences", "set_session_presence")
+        try:
+            linger_s = PRESENCE_LINGER_S if is_presence else 0.0
+            is_request = operation is not None and bool(operation.method)
+            response = await self._request(
+                FrameKind.CALL, frame, retry=retry, linger_s=linger_s, is_request=is_request
+            )
+        except ApiError:
+            if is_presence:  # The next owner gets all presences anyway.
+                return OperationResult(None, None)
+            raise
+        return rpc.decode_result(name, response)
+
+    async def count(
+        self, name: str, caller: Principal, params: dict[str, int | str]
+    ) -> RateLimitStatus | None:
+        """Count a call in the owner, without running it."""
+        response = await self._request(
+            FrameKind.CALL, rpc.encode_count(name, caller, params), is_request=True
+        )
+        return rpc.decode_result(name, response).limit
+
+    async def snapshot(self, aggregate_id: int) -> Snapshot | None:
+        """Return the owner's snapshot of an aggregate, and follow the aggregate."""
+        return rpc.decode_snapshot(
+            await self._request(FrameKind.SNAPSHOT, aggregate_id.to_bytes(8))
+        )
+
+    async def read(self, kind: FrameKind, data: bytes) -> bytes:
+        """Ask the present owner about the message log. Raises `LeaderChangedError`."""
+        try:
+            if self.is_synced:
+                return await self._connection.request(kind, data)
+        except PeerClosedError:
+            pass
+        except RemoteError:
+            raise ApiError(INTERNAL) from None
+        raise LeaderChangedError
+
+    async def _request(
+        self,
+        kind: FrameKind,
+        data: bytes = b"",
+        *,
+        retry: bool = True,
+        timeout_s: float | None = None,
+        linger_s: float = 0.0,
+        is_request: bool = False,
+    ) -> bytes:
+        """Ask the owner, and wait `timeout_s` for its answer; `retry` if the owner ends meanwhile.
+
+        A call has no limit: if it were cut off, nobody would know whether it took effect. Requests
+        of clients wait in the backlog of a new owner.
+        """
+        try:
+            while True:
+                if not self._connected.is_set():
+                    async with asyncio.timeout(FAILOVER_TIMEOUT_S):
+                        await self._wait_for_leader()
+                if has_slot := is_request and self._backlog.is_limited:
+                    await self._backlog.acquire()
+                    if not self._connected.is_set():
+                        continue
+                try:
+                    response = self._connection.request(kind, data, linger_s)
+                except PeerClosedError:
+                    await asyncio.sleep(RETRY_DELAY_S)
+                    continue
+                if has_slot:
+                    response.add_done_callback(lambda _: self._backlog.release())
+                try:
+                    if timeout_s is None:
+                        return await response
+                    async with asyncio.timeout(timeout_s):
+                        return await response
+                except PeerClosedError:
+                    if not retry:
+                        break
+        except TimeoutError:
+            pass
+        except RemoteError:
+            raise ApiError(INTERNAL) from None
+        raise ApiError(SHUTTING_DOWN, headers={"Retry-After": "1"})
+
+    async def _wait_for_leader(self) -> None:
+        """Wait for the next owner. Raises TimeoutError if that is useless."""
+        await self._connected.wait()
+
+    # Sessions that move: see `transfers.Others`
+
+    async def find_session(self, session_id: str) -> bytes:
+        """Return what the worker that has a session says about it, or nothing."""
+        return await self._request(
+            FrameKind.FIND, session_id.encode(), timeout_s=TRANSFER_TIMEOUT_S
+        )
+
+    async def run_barrier(self, barrier: TransferBarrier) -> bytes:
+        """Let all workers take a turn; return what the old worker hands over, or nothing."""
+        response = await self._request(
+            FrameKind.TAKE, _encode(barrier), retry=False, timeout_s=TRANSFER_TIMEOUT_S
+        )
+        await self._synced.wait()  # This worker's own turn can still wait for `compare`.
+        return response
+
+    # The wire
+
+    def _on_frame(
+        self, connection: RpcConnection, kind: FrameKind, number: int, data: bytes
+    ) -> None:
+        if kind is FrameKind.COMMIT:
+            self._receive(decode_commit(data))
+        elif kind is FrameKind.LOGGED:
+            row, commits = _decode_logged(data)
+            for commit in commits:
+                self._receive(decode_commit(commit))
+            self._run_in_order(partial(self._advance_row, row))
+        elif kind is FrameKind.HOLD:
+            self._connected.clear()
+            self._draining_connection = connection
+            self.tasks.start(self._handle_hold(connection, number), name="hold")
+        elif kind is FrameKind.METRICS:
+            connection.send(FrameKind.ANSWER, self.metrics().encode(), number)
+        elif self.transfers is None:
+            # A worker that starts has no sessions, and cannot inherit any yet.
+            connection.send(
+                FrameKind.FAILED if kind is FrameKind.INHERIT else FrameKind.ANSWER, b"", number
+            )
+        elif kind is FrameKind.FIND:
+            self._handle_find(connection, self.transfers, number, data.decode())
+        elif kind is FrameKind.INHERIT:
+            self.tasks.start(
+                self._handle_inherit(connection, self.transfers, number, data), name="inherit"
+            )
+        elif kind is FrameKind.TAKE:
+            self._run_in_order(
+                partial(
+                    self._handle_barrier,
+                    connection,
+                    self.transfers,
+                    number,
+                    _decode(data, type=TransferBarrier),
+                )
+            )
+
+    def _receive(self, commit: Commit) -> None:
+        if self._buffered is None:
+            self.bus.publish(commit)
+        else:
+            self._buffered.append(commit)
+            self._buffered_by_aggregate.setdefault(commit.aggregate_id, []).append(commit)
+            self.revoke(commit)
+
+    def _advance_row(self, row: int) -> None:
+        self._row = max(self._row, row)
+
+    def _run_in_order(self, step: Callable[[], None]) -> None:
+        """Do something after all commits so far."""
+        if self._buffered is None:
+            step()
+        else:
+            self._buffered.append(step)
+
+    def _handle_barrier(
+        self,
+        connection: RpcConnection,
+        transfers: SessionTransfers,
+        number: int,
+        barrier: TransferBarrier,
+    ) -> None:
+        connection.send(FrameKind.ANSWER, transfers.apply_barrier(barrier), number)
+
+    def _handle_find(
+        self, connection: RpcConnection, transfers: SessionTransfers, number: int, session_id: str
+    ) -> None:
+        if transfers.is_incoming(session_id) or transfers.is_unverified(session_id):
+            self.tasks.start(
+                self._find_later(connection, transfers, number, session_id), name="find"
+            )
+        else:
+            # At once: the next frame can be the turn in which the session leaves.
+            connection.send(FrameKind.ANSWER, transfers.describe(session_id), number)
+
+    async def _find_later(
+        self, connection: RpcConnection, transfers: SessionTransfers, number: int, session_id: str
+    ) -> None:
+        connection.send(FrameKind.ANSWER, await transfers.find(session_id), number)
+
+    async def _handle_inherit(
+        self, connection: RpcConnection, transfers: SessionTransfers, number: int, data: bytes
+    ) -> None:
+        try:
+            await transfers.adopt(data)
+        except ApiError:
+            connection.send(FrameKind.FAILED, b"", number)
+        else:
+            connection.send(FrameKind.ANSWER, b"", number)
+
+    async def _handle_hold(self, connection: RpcConnection, number: int) -> None:
+        await connection.wait_idle()
+        connection.send(FrameKind.ANSWER, b"", number)
+
+    def _on_close(self, connection: RpcConnection) -> None:
+        if connection is not self._connection:
+            return
+        self._connected.clear()
+        self._backlog.lift()
+        self.has_crashed = connection is not self._draining_connection
+        if self._resync_task is not None:
+            self._resync_task.cancel()  # It would wait for answers of the owner that has ended.
+        if self._task is None and not self._closing and self._resync is not None:
+            self._start_reconnect(self._resync)
+
+    def _start_reconnect(self, resync: Callable[[], Awaitable[None]]) -> None:
+        logger.warning("owner gone worker=%d", self.number)
+        self._task = asyncio.get_running_loop().create_task(self._reconnect(resync), name="owner")
+
+    async def _reconnect(self, resync: Callable[[], Awaitable[None]]) -> None:
+        """Continue with the next owner."""
+        self._synced.clear()
+        while not self._connection.is_open:
+            self.has_announced = False
+            self._connected.clear()
+            self._start_buffering()
+            await self.connect()
+            if self._closing:
+                return
+            self._resync_task = asyncio.ensure_future(resync())
+            await asyncio.wait((self._resync_task,))
+            done, self._resync_task = self._resync_task, None
+            if not done.cancelled() and (error := done.exception()) is not None:
+                logger.error("copies not compared worker=%d", self.number, exc_info=error)
+                await asyncio.sleep(ERROR_DELAY_S)
+                self._connection.abort()
+        self._task = None
+        self._flush_buffer()
+
+    def _start_buffering(self) -> None:
+        """Let commits wait from now on. Those of an owner that ended meanwhile are forgotten."""
+        changes = (
+            each for each in self._buffered or () if not isinstance(each, Commit) or not each.loaded
+        )
+        self._missed = self._missed or any(changes)
+        self._buffered, self._buffered_by_aggregate = [], {}
+
+    def _flush_buffer(self) -> None:
+        buffered, self._buffered, self._buffered_by_aggregate = self._buffered or [], None, {}
+        for each in buffered:
+            if isinstance(each, Commit):
+                self.bus.publish(each)
+            else:
+                each()
+        self._synced.set()
+        self._send_damaged(self._damaged)
+
+
+def _is_idempotent(body: Struct | None) -> bool:
+    """Return whether a request takes effect only once, however often it is sent."""
+    return bool(getattr(body, "enforce_nonce", False) and getattr(body, "nonce", None))

@@ -1,0 +1,599 @@
+"""The owner's side: answers the questions of the other workers, and tells them every commit."""
+
+import asyncio
+import logging
+import time
+from collections.abc import Callable, Iterable, Sequence
+from contextlib import suppress
+from functools import partial
+from itertools import islice
+from pathlib import Path
+from weakref import WeakSet
+
+import msgspec
+from msgspec import Struct
+
+from hearth.actions.messages.consumers.journal import throttle_since
+from hearth.actions.messages.consumers.unread import catch_up
+from hearth.core.commits import AggregateLoaded, Commit, encode_commit
+from hearth.core.errors import UNAUTHORIZED, ApiError
+from hearth.core.fingerprints import fingerprint, fingerprint_format
+from hearth.core.guilds.models import Snapshot
+from hearth.core.messages.log import LogEntry, MessageLog
+from hearth.core.operations import OPERATIONS, SYSTEM, Principal
+from hearth.core.ports.errors import DatabaseUnavailableError
+from hearth.core.users.presence import MAX_PRESENCE_BATCH, SessionPresence, SessionPresences
+from hearth.net.gateway.connection import OFFLINE_DELAY_S, Gateway
+from hearth.net.rest.app import VoiceProtocolFactory
+from hearth.net.voice.protocol import VoiceClientInfo
+from hearth.net.workers.connection import FrameKind, PeerClosedError, RemoteError, RpcConnection
+from hearth.net.workers.log_reads import handle_log_read
+from hearth.net.workers.session_transfer import (
+    SessionTransfers,
+    TransferBarrier,
+    count_sessions,
+    merge_transfers,
+)
+from hearth.net.workers.voice_relay import accept_relayed, listen_unix, unlink_socket
+from hearth.runtime import rpc
+from hearth.runtime.aggregate import Aggregate
+from hearth.runtime.bus import MemoryBus
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.runtime import Runtime
+from hearth.util.metrics import merge_metrics
+
+logger = logging.getLogger(__name__)
+
+_encode = msgspec.msgpack.encode
+_decode = msgspec.msgpack.decode
+
+
+STOP_TIMEOUT_S = 5.0
+"""Time for the other workers to finish their requests when the server stops, and then to end."""
+
+DRAIN_TIMEOUT_S = 20.0
+"""Time for running calls of the other workers to finish before another owner follows."""
+
+TRANSFER_GRACE_S = 1.0
+"""Time after which sessions that are still moving wait for the next owner."""
+
+JOIN_TIMEOUT_S = 10.0
+"""Time within which workers must find a new owner. Later ones lose their sessions."""
+
+TRANSFER_TIMEOUT_S = 20.0
+"""Time for the other workers to find a session or to give it away. Only a stuck one needs it."""
+
+STOP_NOTICE_TIMEOUT_S = 5.0
+"""Time within which all workers are told that the server stops."""
+
+
+PRESENCE_LINGER_S = 0.05
+"""Time for which presences are gathered. If many people log in, each would wake every worker."""
+
+SUPPORTS_BATCHES = b"\0"
+"""Precedes the two bytes of `HELLO` if a worker reads `LOGGED`. The number stays the same."""
+
+NO_ROW = -1
+"""In place of a row of the journal, if the owner's version names none."""
+
+
+class LeaderInfo(Struct, array_like=True):
+    """Facts from the owner's start that the other workers need."""
+
+    origin: str
+    has_voice: bool
+    complete: bool
+    """Whether the worker gets every commit of this owner."""
+    migrations: int = 0
+    """The number of migrations of the owner's version. Owners that answer no reads send none."""
+    form: bytes = b""
+    """The form of the owner's fingerprints, if it sends any."""
+    row: int = NO_ROW
+    """On one machine: the row of the journal after which the worker gets every batch."""
+
+
+class RefollowRequest(Struct, array_like=True):
+    """The question `FOLLOW`. A client waits for an urgent one."""
+
+    keys: list[int]
+    is_urgent: bool
+
+
+class LeaderBus(MemoryBus):
+    """Hands each commit to this process, and to all other workers in the same order."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.connections: dict[RpcConnection, None] = {}
+        self.followers: dict[int, set[RpcConnection]] = {}
+        """The workers that follow each aggregate."""
+        self.supports_batches: WeakSet[RpcConnection] = WeakSet()
+        """The workers that get each batch of the message log as one frame, with its row."""
+        self.row = 0
+        """The last row of the journal whose events are published."""
+        self._logged: list[bytes] | None = None
+
+    def publish(self, commit: Commit) -> None:
+        """Hand `commit` to everybody."""
+        if self._has_followers():
+            # First, because a subscriber can publish another commit at once.
+            self._send(commit, PRESENCE_LINGER_S if commit.is_presence else 0.0)
+        super().publish(commit)
+
+    def follow(self, aggregate_id: int, connection: RpcConnection) -> None:
+        """Note that a worker has a copy of an aggregate."""
+        self.followers.setdefault(aggregate_id, set()).add(connection)
+
+    def unfollow(self, aggregate_id: int, connection: RpcConnection) -> None:
+        """Note that a worker has no copy of an aggregate any more."""
+        followers = self.followers.get(aggregate_id, set[RpcConnection]())
+        followers.discard(connection)
+        if not followers:
+            self.followers.pop(aggregate_id, None)
+
+    def publish_loaded(self, aggregate: Aggregate) -> None:
+        """Let the other workers compare their copies with an aggregate that was just read."""
+        snapshot = aggregate.snapshot
+        if snapshot is not None and self._has_followers():
+            counts = [thread.count for thread in snapshot.threads.values()]
+            loaded = AggregateLoaded(aggregate.id, aggregate.version, fingerprint(snapshot), counts)
+            self._send(Commit(0, 0, 0, [loaded]), PRESENCE_LINGER_S)
+
+    def begin_batch(
+        self, log: MessageLog, results: Sequence[tuple[LogEntry, Exception | None]]
+    ) -> None:
+        """Collect the commits of a batch that the log has written, until `end_batch`."""
+        self.row, self._logged = max(self.row, *(entry.row for entry, _ in results)), []
+
+    def end_batch(self) -> None:
+        """Send the collected commits in one frame, so a worker has all of a row or nothing."""
+        if self._logged is None:  # The hooks also run to wake the journal's consumers.
+            return
+        data, self._logged = _encode((self.row, self._logged)), None
+        for connection in self.connections:
+            if connection in self.supports_batches:
+                connection.send(
+                    FrameKind.LOGGED, data, linger_s=PRESENCE_LINGER_S
+                )  # It waits only without commits.
+
+    def _has_followers(self) -> bool:
+        return bool(self.connections)
+
+    def _send(self, commit: Commit, linger_s: float) -> None:
+        data, logged = encode_commit(commit), self._logged
+        if logged is not None:
+            logged.append(data)
+        for connection in self.connections:
+            if logged is None or connection not in self.supports_batches:
+                connection.send(FrameKind.COMMIT, data, linger_s=linger_s)
+            else:
+                # Other workers must not wait for the fan-out of this process.
+                connection.flush_soon()
+
+
+class Leader:
+    """The socket at `path`, and the workers that are connected to it.
+
+    The metadata have this number of `migrations`. `count` counts a user's request, `metrics`
+    returns those of this process, and `unready` returns why the server should get no requests now.
+    """
+
+    def __init__(
+        self,
+        runtime: Runtime,
+        gateway: Gateway,
+        path: Path,
+        *,
+        migrations: int,
+        count: Callable[[Principal], None],
+        metrics: Callable[[], str],
+        unready: Callable[[], str | None],
+    ) -> None:
+        assert isinstance(runtime.bus, LeaderBus)
+        self._runtime = runtime
+        self._bus = runtime.bus
+        self._connections = runtime.bus.connections
+        runtime.on_loaded = runtime.bus.publish_loaded
+        runtime.bus.row = runtime.log.last_row()
+        runtime.before_batch_hooks.append(partial(runtime.bus.begin_batch, runtime.log))
+        runtime.after_batch_hooks.insert(0, runtime.bus.end_batch)
+        self._gateway = gateway
+        self._path = path
+        self._migrations = migrations
+        self._count = count
+        self._metrics = metrics
+        self._unready = unready
+        self._may_have_committed = False
+        """Whether this owner may have committed something."""
+        self._serving = asyncio.Event()
+        self._stopping = asyncio.Event()
+        """Set when the whole server stops."""
+        self._drained: set[RpcConnection] = set()
+        """Workers that have finished their requests because the server stops."""
+        self._leaving: WeakSet[RpcConnection] = WeakSet()
+        """Workers that give their sessions away."""
+        self._pending_transfers: set[tuple[RpcConnection, int]] = set()
+        """Open questions whose answer waits for a third worker."""
+        self._commits_ended = asyncio.Event()
+        """Set after the last commit."""
+        self._changed = asyncio.Event()
+        """Set when a worker is ready to end, or gone."""
+        self._transfers = SessionTransfers(gateway, 0, self)
+        self._followers = runtime.bus.followers
+        self._load_lock = asyncio.Lock()
+        """Held while aggregates load for which no client waits, so that they delay no others."""
+        self._sessions: dict[str, tuple[int, RpcConnection]] = {}
+        """The user and the worker of each session that is shown to others."""
+        self._server: asyncio.Server | None = None
+        self._voice_server: asyncio.Server | None = None
+        self._voice_path: Path | None = None
+
+    async def open(self, others: int) -> None:
+        """Accept the other workers, and wait for the `others` that follow an owner before this one.
+
+        Their sessions miss nothing if this owner commits nothing before they are here.
+        """
+        self._server = await listen_unix(self._path, self.accept)
+        await self._wait_until(lambda: len(self._connections) >= others, JOIN_TIMEOUT_S)
+        self._may_have_committed = True
+
+    def accept(self) -> RpcConnection:
+        """Return the protocol of a worker's connection."""
+        return RpcConnection(self._on_frame, self._on_close)
+
+    def start_serving(self) -> None:
+        """Answer the other workers from now on."""
+        self._serving.set()
+
+    async def accept_voice(self, path: Path, factory: VoiceProtocolFactory) -> None:
+        """Accept connections to the voice gateway that other workers relay."""
+
+        def accept(transport: asyncio.Transport, caller: VoiceClientInfo) -> asyncio.Protocol:
+            return factory(transport, caller, lambda: None)
+
+        self._voice_server = await accept_relayed(path, accept)
+        self._voice_path = path
+
+    def stop(self) -> None:
+        """Prepare to stop the whole server."""
+        self._stopping.set()
+
+    async def drain(self) -> None:
+        """Let the other workers finish their requests: because the server stops, or because another
+        owner follows.
+        """
+        if self._stopping.is_set():
+            await self._wait_until(lambda: self._drained >= set(self._connections))
+            return
+        asyncio.get_running_loop().call_later(TRANSFER_GRACE_S, self._abort_transfers)
+        with suppress(TimeoutError):
+            async with asyncio.timeout(DRAIN_TIMEOUT_S):
+                for each in _request_all(self._connections, FrameKind.HOLD, b""):
+                    with suppress(PeerClosedError, RemoteError):
+                        await each
+
+    def _abort_transfers(self) -> None:
+        """Let workers ask again later. The third worker waits for the next owner already."""
+        for connection, number in self._pending_transfers:
+            connection.send(FrameKind.FAILED, b"", number)
+
+    async def close(self) -> None:
+        """Let the others end after the last commit, or leave them to the next owner."""
+        if self._stopping.is_set():
+            self._commits_ended.set()
+            await self._wait_until(lambda: not self._connections)
+        for server in (self._server, self._voice_server):
+            if server is not None:
+                server.close()
+        # The last commits may still wait to be sent.
+        await asyncio.gather(*(connection.close() for connection in list(self._connections)))
+        for path in (self._path, self._voice_path):
+            if path is not None:
+                unlink_socket(path)
+
+    async def _wait_until(
+        self, done: Callable[[], bool], timeout_s: float = STOP_TIMEOUT_S
+    ) -> None:
+        """Wait for the other workers, but not for long."""
+        with suppress(TimeoutError):
+            async with asyncio.timeout(timeout_s):
+                while not done():
+                    self._changed.clear()
+                    await self._changed.wait()
+
+    async def _handle_shutdown(self, connection: RpcConnection) -> bytes:
+        """Answer a worker that was told to stop. If it is the only one, it gets nothing."""
+        self._drained.add(connection)
+        self._changed.set()
+        try:
+            async with asyncio.timeout(STOP_NOTICE_TIMEOUT_S):
+                await self._stopping.wait()
+        except TimeoutError:
+            self._drained.discard(connection)
+            return b""
+        await self._commits_ended.wait()
+        return b"last"
+
+    async def collect_metrics(self) -> str:
+        """Return the metrics of all workers together."""
+        return await self._collect_metrics(self._connections, own=True)
+
+    async def _collect_metrics(self, connections: Iterable[RpcConnection], *, own: bool) -> str:
+        texts = [self._metrics()] if own else []
+        for each in _request_all(connections, FrameKind.METRICS, b""):
+            with suppress(PeerClosedError, RemoteError):
+                texts.append((await each).decode())
+        return merge_metrics(texts)
+
+    def is_in_use(self, aggregate_id: int) -> bool:
+        """Return whether an aggregate must stay in memory for any worker."""
+        return self._gateway.is_in_use(aggregate_id) or aggregate_id in self._followers
+
+    # Sessions that move
+
+    async def find_session(self, session_id: str) -> bytes:
+        """Return what the worker that has a session says about it, or nothing."""
+        return await self._find(session_id, None)
+
+    async def run_barrier(self, barrier: TransferBarrier) -> bytes:
+        """Let all workers take a turn; return what the old worker hands over, or nothing."""
+        pending = _request_all(self._connections, FrameKind.TAKE, _encode(barrier))
+        own = self._transfers.apply_barrier(barrier)
+        found = [own] if own else []
+        # Usually one worker has all of them, but a client may just have moved one elsewhere.
+        await _collect(
+            pending, found, lambda: sum(map(count_sessions, found)) >= len(barrier.session_ids)
+        )
+        return merge_transfers(found)
+
+    async def _find(self, session_id: str, requester: RpcConnection | None) -> bytes:
+        others = [connection for connection in self._connections if connection is not requester]
+        pending = _request_all(others, FrameKind.FIND, session_id.encode())
+        own = await self._transfers.find(session_id)
+        found = [own] if own else []
+        await _collect(pending, found, lambda: bool(found))
+        return found[0] if found else b""
+
+    # The wires
+
+    def _on_frame(
+        self, connection: RpcConnection, kind: FrameKind, number: int, data: bytes
+    ) -> None:
+        if kind is FrameKind.HELLO:
+            connection.worker = int.from_bytes(data)
+            self._connections[connection] = None
+            if data[:-2] == SUPPORTS_BATCHES:
+                self._bus.supports_batches.add(connection)
+            self._changed.set()
+            hello = self._handle_hello(
+                connection, number, self._bus.row, complete=not self._may_have_committed
+            )
+            self._runtime.tasks.start(hello, name="worker")
+        elif kind is FrameKind.UNFOLLOW:
+            for aggregate_id in _decode(data, type=list[int]):
+                self._bus.unfollow(aggregate_id, connection)
+        elif kind is FrameKind.VANISHED:
+            self._runtime.activity.on_client_lost(*_decode(data, type=tuple[int, float]))
+        else:
+            self._runtime.tasks.start(self._respond(connection, kind, number, data), name="worker")
+
+    async def _handle_hello(
+        self, connection: RpcConnection, number: int, row: int, *, complete: bool
+    ) -> None:
+        await self._serving.wait()
+        connection.send(FrameKind.ANSWER, _encode(self._info(row, complete=complete)), number)
+
+    def _info(self, row: int = NO_ROW, *, complete: bool) -> LeaderInfo:
+        origin = self._runtime.settings.origin
+        return LeaderInfo(
+            origin, self._gateway.has_voice, complete, self._migrations, fingerprint_format(), row
+        )
+
+    def _follow(self, connection: RpcConnection, aggregate_id: int, snapshot: Snapshot) -> None:
+        self._bus.follow(aggregate_id, connection)
+
+    async def _refollow(self, connection: RpcConnection, request: RefollowRequest) -> None:
+        aggregates = self._runtime.aggregates
+        if request.is_urgent:
+            await self._load(request.keys)
+        elif any(aggregate_id not in aggregates for aggregate_id in request.keys):
+            async with self._load_lock:
+                started_at = time.monotonic()
+                await self._load(request.keys)
+                await throttle_since(started_at)
+        for aggregate in map(aggregates.get, request.keys):
+            if (
+                aggregate is not None
+                and aggregate.snapshot is not None
+                and connection in self._connections
+            ):
+                self._follow(connection, aggregate.id, aggregate.snapshot)
+
+    async def _load(self, aggregate_ids: Iterable[int]) -> None:
+        """Load aggregates. A damaged one is logged by its task, and must not hold the others up."""
+        for result in await asyncio.gather(
+            *map(self._runtime.load_aggregate, aggregate_ids), return_exceptions=True
+        ):
+            if isinstance(result, DatabaseUnavailableError):
+                raise result.to_api_error()
+
+    async def _respond(
+        self, connection: RpcConnection, kind: FrameKind, number: int, data: bytes
+    ) -> None:
+        if kind in (FrameKind.INHERIT, FrameKind.FIND):
+            self._pending_transfers.add((connection, number))
+        try:
+            response = await self._handle_request(connection, kind, data)
+        except (PeerClosedError, ApiError):  # A third worker has ended, or this one ends.
+            connection.send(FrameKind.FAILED, b"", number)
+        except Exception:
+            logger.exception(
+                "worker's question failed worker=%d kind=%s", connection.worker, kind.name
+            )
+            connection.send(FrameKind.FAILED, b"", number)
+        else:
+            connection.send(FrameKind.ANSWER, response, number)
+        finally:
+            self._pending_transfers.discard((connection, number))
+
+    async def _handle_request(
+        self, connection: RpcConnection, kind: FrameKind, data: bytes
+    ) -> bytes:
+        if kind is FrameKind.CALL:
+            return await rpc.handle_call(
+                self._runtime, data, partial(self._before_call, connection)
+            )
+        if kind is FrameKind.READ:
+            return await handle_log_read(self._runtime.log, data)
+        if kind is FrameKind.SNAPSHOT:
+            aggregate_id = int.from_bytes(data)
+            aggregate = await self._runtime.load_aggregate(aggregate_id)
+            if aggregate.snapshot is not None and connection in self._connections:
+                self._follow(connection, aggregate_id, aggregate.snapshot)
+            # No await follows, so the worker gets every later commit after this answer.
+            return rpc.encode_snapshot(aggregate.snapshot, aggregate.version)
+        if kind is FrameKind.FOLLOW:
+            await self._refollow(connection, _decode(data, type=RefollowRequest))
+            return b""
+        if kind is FrameKind.FLUSH:
+            await self._runtime.read_states.flush()
+            await catch_up(self._runtime)
+            return b""
+        if kind is FrameKind.FIND:
+            return await self._find(data.decode(), connection)
+        if kind is FrameKind.TAKE:
+            return await self.run_barrier(_decode(data, type=TransferBarrier))
+        if kind is FrameKind.LAST:
+            return await self._handle_shutdown(connection)
+        if kind is FrameKind.INHERIT:
+            self._leaving.add(connection)
+            return await self._hand_over(data)
+        if kind is FrameKind.KEEP:
+            await self._runtime.blobs.touch(data)
+            return b""
+        if kind is FrameKind.UNREADY:
+            return (self._unready() or "").encode()
+        if kind is FrameKind.REPORT:
+            return (await self.collect_metrics()).encode()
+        raise ValueError(f"unexpected kind {kind}")
+
+    async def _hand_over(self, sessions: bytes) -> bytes:
+        """Let a worker that can bring these sessions to itself, because theirs ends."""
+        for successor in self._successors():
+            with suppress(PeerClosedError, RemoteError, TimeoutError):
+                async with asyncio.timeout(TRANSFER_TIMEOUT_S):
+                    return await successor.request(FrameKind.INHERIT, sessions)
+        await self._transfers.adopt(sessions)
+        return b""
+
+    def _successors(self) -> list[RpcConnection]:
+        # The newest worker is the successor of the one that ends, if it has one.
+        return [
+            connection
+            for connection in reversed(self._connections)
+            if connection not in self._leaving
+        ]
+
+    def _before_call(
+        self, connection: RpcConnection, request: rpc.RpcRequest, body: Struct | None
+    ) -> None:
+        """Note what the owner must know of a call from another worker. Can refuse the call."""
+        caller = request.who
+        if caller.token in self._runtime.tokens.revoked:
+            raise ApiError(UNAUTHORIZED)
+        if caller.token:
+            self._runtime.tokens.used.add(caller.token)
+        operation = OPERATIONS.get(request.name)
+        if caller.user_id and (operation is None or operation.method):
+            self._count(caller)
+        elif isinstance(body, SessionPresences):
+            for session in body.sessions:
+                self._set_location(
+                    session.session_id,
+                    None if session.put is None else (session.user_id, connection),
+                )
+        elif request.name == "set_session_presence":
+            session_id, user_id = str(request.params["session_id"]), int(request.params["user_id"])
+            self._set_location(session_id, None if request.body is None else (user_id, connection))
+
+    def _set_location(self, session_id: str, location: tuple[int, RpcConnection] | None) -> None:
+        """Note the user and the worker of a session, or its end."""
+        if location is None:
+            self._sessions.pop(session_id, None)
+        else:
+            self._sessions[session_id] = location
+
+    # Workers that end
+
+    def _on_close(self, connection: RpcConnection) -> None:
+        if self._connections.pop(connection, self) is self:
+            return
+        self._changed.set()
+        for aggregate_id in [
+            aggregate_id
+            for aggregate_id, connections in self._followers.items()
+            if connection in connections
+        ]:
+            self._bus.unfollow(aggregate_id, connection)
+        if self._server is not None and self._server.is_serving():
+            logger.info("worker gone worker=%d", connection.worker)
+            self._runtime.tasks.start(self._expire_sessions(connection), name="forget-sessions")
+
+    async def _expire_sessions(self, connection: RpcConnection) -> None:
+        """Show the people of a lost worker as offline, unless they return in time."""
+        await asyncio.sleep(OFFLINE_DELAY_S)
+        lost = {
+            i: user_id for i, (user_id, holder) in self._sessions.items() if holder is connection
+        }
+        for session_id in lost:
+            self._set_location(session_id, None)
+
+        # Sessions that moved to this process say nothing over a wire, so they were still noted.
+        def is_gone(session_id: str) -> bool:
+            return session_id not in self._sessions and session_id not in self._gateway.sessions
+
+        # Each call takes time, in which a later session can return.
+        gone = (SessionPresence(lost[i], i, "", None) for i in filter(is_gone, lost))
+        while batch := [*islice(gone, MAX_PRESENCE_BATCH)]:
+            with suppress(ApiError):
+                body = SessionPresences(batch)
+                await dispatch(self._runtime, OPERATIONS["set_session_presences"], SYSTEM, {}, body)
+        for aggregate in list(self._runtime.aggregates.values()):
+            states = (
+                aggregate.snapshot.voice_states.values() if aggregate.snapshot is not None else ()
+            )
+            for state in [
+                state for state in states if state.session in lost and is_gone(state.session)
+            ]:
+                params: dict[str, int | str] = {"home_id": aggregate.id, "user_id": state.user_id}
+                with suppress(ApiError):
+                    await dispatch(
+                        self._runtime,
+                        OPERATIONS["leave_voice"],
+                        SYSTEM,
+                        {**params, "session": state.session},
+                    )
+
+
+def _request_all(
+    connections: Iterable[RpcConnection], kind: FrameKind, data: bytes
+) -> list[asyncio.Future[bytes]]:
+    pending: list[asyncio.Future[bytes]] = []
+    for connection in connections:
+        with suppress(PeerClosedError):
+            pending.append(connection.request(kind, data))
+    return pending
+
+
+async def _collect(
+    pending: Iterable[asyncio.Future[bytes]], found: list[bytes], is_enough: Callable[[], bool]
+) -> None:
+    """Add the answers with content to `found` until there are enough, or a worker is stuck."""
+    loop, waiting = asyncio.get_running_loop(), set(pending)
+    deadline = loop.time() + TRANSFER_TIMEOUT_S
+    while waiting and not is_enough() and loop.time() < deadline:
+        done, waiting = await asyncio.wait(
+            waiting, timeout=deadline - loop.time(), return_when=asyncio.FIRST_COMPLETED
+        )
+        # A worker that has ended, or failed, has nothing.
+        found += [each.result() for each in done if each.exception() is None and each.result()]

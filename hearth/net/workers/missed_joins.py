@@ -1,0 +1,59 @@
+"""Finds the aggregates that users have joined, if a former owner stored that but told nobody."""
+
+import asyncio
+from collections.abc import Iterable, Sequence
+
+from hearth.net.gateway.audience import in_shard
+from hearth.net.gateway.connection import Gateway
+from hearth.net.workers.follower import LeaderClient
+
+PUBLISH_GRACE_S = 0.5
+"""Time in which the owner publishes a change that the database has already."""
+
+
+class MissedJoinDetector:
+    """Sessions get a lost guild by GUILD_CREATE, and identify again for a lost private channel."""
+
+    def __init__(self, gateway: Gateway, leader: LeaderClient) -> None:
+        self._gateway, self._leader = gateway, leader
+
+    def mark_all_unverified(self) -> None:
+        """Doubt all users. The set is a new one, so that a running `find` settles none of them."""
+        self._gateway.hub.unverified.users = {*self._gateway.hub.by_user}
+
+    async def verify(self, user_ids: Sequence[int]) -> None:
+        """Run `find`, and confirm the users' private channels. Raises `Refused`."""
+        hub = self._gateway.hub
+        await self.find(user_ids)
+        await hub.runtime.load_aggregates(
+            aggregate_id for i in user_ids for aggregate_id in hub.dms.unconfirmed(i)
+        )
+
+    async def find(self, user_ids: Iterable[int]) -> None:
+        """Compare the sessions of doubted users with the database."""
+        runtime, hub = self._gateway.runtime, self._gateway.hub
+        unverified = hub.unverified.users
+        if not (batch := unverified.intersection(user_ids)):
+            return
+        for user_id, aggregate_id in await runtime.metadata.memberships(batch, private=False):
+            for session in hub.by_user.get(user_id, ()):
+                if session.cohort(aggregate_id) is None and in_shard(aggregate_id, session.shard):
+                    await hub.add_to_guild(session, aggregate_id)
+        if found := await self._unfollowed_dms(batch):
+            await asyncio.sleep(PUBLISH_GRACE_S)
+            await self._leader.refollow([], is_urgent=True)  # Its answer follows all commits.
+            for user_id, _ in found & await self._unfollowed_dms(batch):
+                for session in hub.by_user.get(user_id, ()):
+                    self._gateway.invalidate(session)
+        unverified -= batch
+
+    async def _unfollowed_dms(self, user_ids: set[int]) -> set[tuple[int, int]]:
+        """Return each user with each private channel that this worker does not follow for them."""
+        hub = self._gateway.hub
+        found = await hub.runtime.metadata.memberships(user_ids, private=True)
+        followed = hub.dms.users
+        return {
+            (i, aggregate_id)
+            for i, aggregate_id in found
+            if i in hub.by_user and i not in followed.get(aggregate_id, ())
+        }

@@ -1,0 +1,66 @@
+"""Finds the events of messages that a former owner stored, but did not send to a worker."""
+
+import asyncio
+from collections.abc import Container
+
+from msgspec import Struct
+
+from hearth.actions.messages.render import try_decode_message
+from hearth.core.commits import Commit, encode_commit
+from hearth.core.events.base import Event
+from hearth.core.messages.events import MessageCreate, MessageDelete, MessageUpdate
+from hearth.core.messages.log import EntryKind, MessageLog
+from hearth.runtime.runtime import Runtime
+
+MAX_ROWS = 2000
+"""Maximum rows of the journal that a worker can miss and keep its sessions."""
+
+
+class MissedChanges(Struct, array_like=True):
+    """The changes of messages that a worker lacks."""
+
+    commits: list[bytes] = []
+    homes: set[int] = set[int]()
+    """Aggregates with changes that the journal does not describe fully, such as reactions."""
+
+
+async def find_missed_changes(
+    runtime: Runtime, after: int, last: int, replicas: Container[int] | None
+) -> MissedChanges | None:
+    """Return the changes of the rows after `after` up to `last`, or None if they are unknown.
+
+    With `replicas`, only these aggregates count.
+    """
+    if not 0 <= last - after <= MAX_ROWS:
+        return None
+    rows = await runtime.log.journal(after, last - after)
+    if [row.n for row in rows] != [*range(after + 1, last + 1)]:
+        return None
+    found = MissedChanges()
+    entries = [entry for row in rows for entry in row.entries]
+    unknown = {entry[1] for entry in entries if runtime.cached_aggregate_id_of(entry[1]) is None}
+    await asyncio.gather(*map(runtime.aggregate_id_of, unknown))
+    for kind, channel_id, message_id in entries:
+        aggregate_id = runtime.cached_aggregate_id_of(channel_id)
+        if aggregate_id is None or (replicas is not None and aggregate_id not in replicas):
+            continue
+        if kind not in (EntryKind.CREATE, EntryKind.UPDATE, EntryKind.DELETE):
+            found.homes.add(aggregate_id)
+        elif (event := _rebuild_event(runtime.log, kind, channel_id, message_id)) is not None:
+            found.commits.append(encode_commit(Commit(aggregate_id, 0, 0, events=[event])))
+    return found
+
+
+def _rebuild_event(log: MessageLog, kind: int, channel_id: int, message_id: int) -> Event | None:
+    """Return the event of a change, or None if its message was deleted since."""
+    if kind == EntryKind.DELETE:
+        return MessageDelete(channel_id, message_id)
+    message = try_decode_message(log.get(channel_id, message_id))
+    if message is None:
+        return None
+    referenced = None
+    if message.reference is not None and message.shows_referenced:
+        referenced = try_decode_message(
+            log.get(message.reference.channel_id, message.reference.message_id)
+        )
+    return (MessageCreate if kind == EntryKind.CREATE else MessageUpdate)(message, referenced)

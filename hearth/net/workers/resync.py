@@ -1,0 +1,309 @@
+"""Compares the copies of a worker with the owner, after the worker was without one.
+
+Events do not wait for most copies: each is compared when the owner loads its aggregate (decision
+0126).
+"""
+
+import asyncio
+import logging
+import time
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
+from functools import partial
+from typing import TypeVar
+
+from msgspec.structs import replace
+
+from hearth.core.commits import Commit, apply_commit, decode_commit
+from hearth.core.fingerprints import fingerprint, stored_parts
+from hearth.core.guilds.members import Member
+from hearth.core.guilds.models import Snapshot
+from hearth.core.messages.dms.models import Recipient
+from hearth.core.threads.models import Thread, ThreadCount
+from hearth.net.gateway.connection import Gateway
+from hearth.net.workers.follower import FailoverGap, LeaderClient
+from hearth.net.workers.missed_joins import MissedJoinDetector
+from hearth.net.workers.missed_messages import find_missed_changes
+from hearth.net.workers.stale_state import StaleStateReaper, publish_locally, retry_until_available
+from hearth.runtime.aggregate import UNCONFIRMED, Aggregate
+from hearth.runtime.runtime import Runtime
+
+T = TypeVar("T")
+
+logger = logging.getLogger(__name__)
+
+BATCH_SIZE = 100
+"""Aggregates that are compared at once, and sessions that are announced at once."""
+
+GUILD_BATCH_SIZE = 8
+"""Guilds that the owner loads at once in the background. Guilds with messages wait behind them."""
+
+
+class ReplicaSync:
+    """The copies of a worker. Voice states of a former owner stay for `voice_grace_s`."""
+
+    def __init__(
+        self, runtime: Runtime, gateway: Gateway, leader: LeaderClient, voice_grace_s: float
+    ) -> None:
+        self._runtime, self._gateway, self._leader = runtime, gateway, leader
+        self._reaper = StaleStateReaper(runtime, gateway.hub.router, leader, voice_grace_s)
+        self._finishing: asyncio.Task[None] | None = None
+        self._finished = asyncio.Event()
+        """Set while the owner has all sessions and guilds of this worker."""
+        self._users_stale = False
+        """Whether users may have changed, although no commit said so."""
+        self._reload_task: asyncio.Task[None] | None = None
+        self._needs_reload = False
+        runtime.confirm_replica = lambda aggregate: self._confirm([aggregate], is_urgent=True)
+        self._former: dict[int, Aggregate] = {}
+        """The copies that are older than the present wire."""
+        self._joins = MissedJoinDetector(gateway, leader)
+        gateway.hub.unverified.verify = self._joins.verify
+        leader.on_join = self._on_join
+        runtime.bus.subscribe(self._receive)
+        runtime.bus.subscribe(self._handle_unknown_types)
+
+    def _on_join(self) -> frozenset[int]:
+        self._finished.clear()
+        self._leader.has_announced = False
+        if self._finishing is not None:
+            self._finishing.cancel()
+        self._joins.mark_all_unverified()
+        aggregates = self._runtime.aggregates.items()
+        self._former = {
+            aggregate_id: aggregate
+            for aggregate_id, aggregate in aggregates
+            if aggregate.snapshot is not None
+        }
+        return frozenset(self._former)
+
+    async def resync(self) -> None:
+        """Keep each copy in which nothing stored differs. The sessions of others identify again.
+
+        The owner's commits wait until this returns. Most copies are still `UNCONFIRMED` then.
+        """
+        runtime, gateway, gap = self._runtime, self._gateway, self._leader.gap()
+        started_at = time.monotonic()
+        aggregates, self._former = self._former, {}
+        if gap.complete and gap.rows is not None:
+            gap = await self._with_missed(gap, *gap.rows, aggregates)
+        if undecoded := {commit.aggregate_id for commit in gap.missed if commit.unknown_types}:
+            gap = replace(gap, unrecoverable={*gap.unrecoverable, *undecoded})
+        if gap.is_new or not gap.complete:
+            self._users_stale = True
+            await self._reload_tokens()
+        versions = await self._leader_versions(aggregates, gap)
+        # No await follows: the copies go on with this owner all together, or not at all.
+        if gap.is_new:
+            self._reaper.start(aggregates, self._finished)
+            for aggregate in aggregates.values():
+                aggregate.version = UNCONFIRMED
+        for aggregate_id, version in versions.items():
+            self._keep_or_drop(aggregates[aggregate_id], version)
+        for commit in gap.missed:
+            if (aggregate := runtime.aggregates.get(commit.aggregate_id)) is not None:
+                publish_locally(runtime, aggregate, commit.events)
+        self._joins.mark_all_unverified()  # Log-ins that began under the former owner have ended.
+        self._leader.mark_resynced()
+        later = [
+            aggregate
+            for aggregate_id, aggregate in aggregates.items()
+            if aggregate_id not in versions
+        ]
+        self._finishing = runtime.tasks.start(self._finish(later), name="copies")
+        logger.info(
+            "new owner homes=%d differing=%d missed=%d sessions=%d seconds=%.2f",
+            len(aggregates), [*versions.values()].count(None), len(gap.missed), len(gateway.sessions),
+            time.monotonic() - started_at,
+        )  # fmt: skip
+
+    # While commits wait
+
+    async def _with_missed(
+        self, gap: FailoverGap, after: int, last: int, aggregates: Container[int]
+    ) -> FailoverGap:
+        """Add the changes of these rows. A worker on the owner's machine reads them itself."""
+        found = await find_missed_changes(self._runtime, after, last, aggregates)
+        if found is None:
+            return replace(gap, complete=False)
+        return replace(gap, missed=[*map(decode_commit, found.commits)], unrecoverable=found.homes)
+
+    async def _reload_tokens(self) -> None:
+        """Read the tokens, because an owner may have revoked them without telling it."""
+        runtime, gateway = self._runtime, self._gateway
+        runtime.clear_caches()
+        sessions = list(gateway.sessions.values())
+        valid = await runtime.metadata.token_hashes({session.user_id for session in sessions})
+        for session in sessions:
+            if session.token not in valid:
+                gateway.revoke(session)
+
+    async def _leader_versions(
+        self, aggregates: Mapping[int, Aggregate], gap: FailoverGap
+    ) -> dict[int, int | None]:
+        """Return `_leader_version` of the copies that cannot wait for a fingerprint, by key."""
+        aggregate_ids = aggregates.keys()
+        if gap.complete and self._leader.has_fingerprints:
+            aggregate_ids &= {*gap.unrecoverable, *(each.aggregate_id for each in gap.missed)}
+        due = [
+            aggregates[aggregate_id]
+            for aggregate_id in aggregate_ids
+            if self._runtime.aggregates.get(aggregate_id) is aggregates[aggregate_id]
+        ]
+        versions: list[int | None] = []
+        for batch in _batches(due, BATCH_SIZE):
+            versions += await asyncio.gather(
+                *(self._leader_version(aggregate, gap) for aggregate in batch)
+            )
+        return {aggregate.id: version for aggregate, version in zip(due, versions, strict=True)}
+
+    async def _leader_version(self, aggregate: Aggregate, gap: FailoverGap) -> int | None:
+        """Return the number that the owner has for the state of a copy, or None if it differs."""
+        if not gap.complete or aggregate.id in gap.unrecoverable:
+            return None
+        remote = await self._leader.snapshot(aggregate.id)
+        if remote is None or aggregate.snapshot is None:
+            return None
+        buffered = [
+            each
+            for each in self._leader.buffered_commits(aggregate.id)
+            if 0 < each.version <= remote.n
+        ]
+        if stored_parts(_replay(aggregate.snapshot, buffered)) != stored_parts(remote):
+            return None
+        _adopt_thread_state(
+            aggregate.snapshot, [t.count for t in remote.threads.values()], remote.archived
+        )
+        return buffered[0].version - 1 if buffered else remote.n
+
+    def _keep_or_drop(self, aggregate: Aggregate, version: int | None) -> None:
+        runtime = self._runtime
+        if runtime.aggregates.get(aggregate.id) is not aggregate:
+            return
+        if version is None:
+            del runtime.aggregates[aggregate.id]
+            self._leader.unfollow([aggregate.id])
+            runtime.bus.publish(Commit(aggregate.id, 0, 0))  # Its sessions identify again.
+        else:
+            self._reaper.scan(aggregate.id)
+            aggregate.version = version
+            # The old owner may have stored messages without telling them.
+            aggregate.mark_cache_stale()
+
+    # Afterwards
+
+    def _receive(self, commit: Commit) -> None:
+        """Compare a copy with the aggregate that the owner has just loaded."""
+        if (
+            commit.aggregate_id
+            or (loaded := commit.loaded) is None
+            or not self._leader.has_fingerprints
+        ):
+            return
+        aggregate = self._runtime.aggregates.get(loaded.key)
+        # A copy with a higher number was made while this commit waited.
+        if aggregate is None or aggregate.snapshot is None or aggregate.version > loaded.n:
+            return
+        if fingerprint(aggregate.snapshot) == loaded.fingerprint:
+            _adopt_thread_state(aggregate.snapshot, loaded.counts, {})
+            self._keep_or_drop(aggregate, loaded.n)
+        else:
+            logger.info("copy differs home=%d", aggregate.id)
+            self._keep_or_drop(aggregate, None)
+
+    def _handle_unknown_types(self, commit: Commit) -> None:
+        """Reload what a partly decoded commit may have changed, besides the dropped replica."""
+        if not commit.unknown_types:
+            return
+        types = ",".join(sorted({*commit.unknown_types}))
+        logger.warning(
+            "reloading after unknown commit aggregate=%d types=%s", commit.aggregate_id, types
+        )
+        # No replica leads to these sessions: a user's aggregate has none, and others just joined.
+        user_ids = {commit.aggregate_id}
+        user_ids.update(row.user_id for row in commit.save if isinstance(row, Member | Recipient))
+        user_ids.update(event.user_id for event in commit.events if event.to == "user")
+        for user_id in user_ids:
+            for session in [*self._gateway.hub.by_user.get(user_id, ())]:
+                self._gateway.invalidate(session)
+        self._needs_reload = True
+        if self._reload_task is None or self._reload_task.done():
+            self._reload_task = self._runtime.tasks.start(self._reload_accounts(), name="reload")
+
+    async def _reload_accounts(self) -> None:
+        """Reload tokens and users. Commits that arrive meanwhile share one more pass."""
+        while self._needs_reload:
+            self._needs_reload = False
+            await retry_until_available(self._reload_tokens)
+            await retry_until_available(self._runtime.users.reload)
+
+    async def _confirm(self, aggregates: Sequence[Aggregate], *, is_urgent: bool = False) -> None:
+        """Let the owner load aggregates.
+
+        A copy that gets no fingerprint belongs to a deleted one.
+        """
+        aggregate_ids = [
+            aggregate.id for aggregate in aggregates if aggregate.id in self._runtime.aggregates
+        ]
+        await self._leader.refollow(aggregate_ids, is_urgent=is_urgent)
+        for aggregate in aggregates:
+            self._keep_or_drop(
+                aggregate, None if aggregate.version == UNCONFIRMED else aggregate.version
+            )
+
+    async def _finish(self, aggregates: Sequence[Aggregate]) -> None:
+        """Do everything that commits need not wait for, a little at a time."""
+        started_at, gateway = time.monotonic(), self._gateway
+        await self._leader.wait_for_backlog()
+        await announce_sessions(gateway, [*gateway.sessions])
+        self._leader.has_announced = True
+        for user_ids in _batches([*gateway.hub.unverified.users], BATCH_SIZE):
+            await retry_until_available(partial(self._joins.find, user_ids))
+        for guilds in _batches(
+            [aggregate for aggregate in aggregates if aggregate.visibility is not None],
+            GUILD_BATCH_SIZE,
+        ):
+            await retry_until_available(partial(self._confirm, guilds))
+        self._finished.set()
+        if self._users_stale:
+            await retry_until_available(self._runtime.users.reload)
+            self._users_stale = False
+        for dms in _batches(
+            [aggregate for aggregate in aggregates if aggregate.visibility is None], BATCH_SIZE
+        ):
+            await retry_until_available(partial(self._confirm, dms))
+        logger.info(
+            "copies confirmed homes=%d seconds=%.2f", len(aggregates), time.monotonic() - started_at
+        )
+
+
+def _batches(items: Sequence[T], size: int) -> Iterator[Sequence[T]]:
+    return (items[start : start + size] for start in range(0, len(items), size))
+
+
+def _adopt_thread_state(
+    snapshot: Snapshot, counts: Iterable[ThreadCount], archived: dict[int, Thread]
+) -> None:
+    """Use the owner's counters and archived threads, which are no reason to log in again."""
+    snapshot.archived = archived
+    remote = {count.thread_id: count for count in counts}
+    snapshot.threads = {
+        id: replace(each, count=remote.get(id, each.count)) for id, each in snapshot.threads.items()
+    }
+
+
+def _replay(snapshot: Snapshot, commits: Iterable[Commit]) -> Snapshot:
+    """Return the stored parts of a snapshot after some commits. The snapshot does not change."""
+    members, recipients = dict(snapshot.members), dict(snapshot.recipients)
+    after = replace(snapshot, members=members, recipients=recipients, users={}, presences={})
+    for commit in commits:
+        after = apply_commit(after, commit)
+    return after
+
+
+async def announce_sessions(gateway: Gateway, session_ids: Sequence[str]) -> None:
+    """Tell the owner the presences of sessions, in batches, so that messages need not wait."""
+    for batch_ids in _batches(session_ids, BATCH_SIZE):
+        batch = map(gateway.sessions.get, batch_ids)
+        present = [each for each in batch if each is not None and each.present]
+        if tasks := [gateway.announce(each) for each in present]:
+            await asyncio.wait(tasks)

@@ -1,0 +1,378 @@
+"""Moves sessions between workers: to the one where their client resumes, or to a successor.
+
+The new worker first loads the sessions' guilds. Then every worker gets the same turn between the
+same two commits: the old worker ends its sessions there, and the new one begins to collect events.
+So no event is lost, and none is told twice.
+"""
+
+import asyncio
+import logging
+from collections.abc import Awaitable, Callable, Iterable, Sequence
+from contextlib import ExitStack, suppress
+from typing import Protocol
+
+import msgspec
+from msgspec import Struct
+
+from hearth.actions.users.presence import get_presences
+from hearth.core.errors import SHUTTING_DOWN, ApiError
+from hearth.core.ports.errors import DatabaseUnavailableError
+from hearth.net.gateway.connection import Gateway
+from hearth.net.gateway.pending_sessions import PendingSession
+from hearth.net.gateway.saved_sessions import PayloadTable, SavedSession, dump_session, load_session
+from hearth.net.gateway.session import Session
+from hearth.net.gateway.websocket.codec import Payload
+from hearth.runtime.aggregate import Aggregate
+
+logger = logging.getLogger(__name__)
+
+_encode = msgspec.msgpack.encode
+
+BATCH_SIZE = 200
+"""Sessions that a worker gives away in one turn before it ends."""
+
+FETCH_TIMEOUT_S = 20.0
+"""Time to bring a session here, which can move to a third worker meanwhile."""
+
+HANDOVER_TIMEOUT_S = 20.0
+"""Time in which no session has left, after which a worker that ends gives the others up."""
+
+RETRY_DELAY_S = 0.1
+"""Pause before such a worker tries again."""
+
+
+class TransferBarrier(Struct, array_like=True):
+    """The moment at which sessions move to the worker `to`."""
+
+    session_ids: list[str]
+    to: int
+
+
+class TransferPeers(Protocol):
+    """The other workers."""
+
+    async def find_session(self, session_id: str) -> bytes:
+        """Return what `SessionTransfers.find` says in the worker that has a session, or nothing."""
+        ...
+
+    async def run_barrier(self, barrier: TransferBarrier) -> bytes:
+        """Let all workers take a turn; return what the old worker hands over, or nothing."""
+        ...
+
+
+class _TransferPayload(Struct, array_like=True):
+    """Sessions that leave their worker, with their events and their users' places in voice."""
+
+    payloads: list[tuple[str, bytes]]
+    sessions: list[SavedSession]
+    voice: list[list[int]]
+
+
+class _TransferSummary(Struct, array_like=True):
+    """The part of `_TransferPayload` that tells the number of sessions."""
+
+    payloads: msgspec.Raw
+    sessions: list[msgspec.Raw]
+
+
+def merge_transfers(responses: Sequence[bytes]) -> bytes:
+    """Return what several workers hand over in one turn as one answer."""
+    if len(responses) < 2:
+        return b"".join(responses)
+    merged = _TransferPayload([], [], [])
+    for part in [msgspec.msgpack.decode(response, type=_TransferPayload) for response in responses]:
+        first = len(merged.payloads)
+        for saved in part.sessions:
+            saved.events = [first + index for index in saved.events]
+        merged.payloads += part.payloads
+        merged.sessions += part.sessions
+        merged.voice += part.voice
+    return _encode(merged)
+
+
+def count_sessions(response: bytes) -> int:
+    """Return the number of sessions in what a worker hands over."""
+    return len(msgspec.msgpack.decode(response, type=_TransferSummary).sessions)
+
+
+class _IncomingSession:
+    """A session that will come here, and where it arrives."""
+
+    def __init__(
+        self, session: Session, aggregates: Sequence[Aggregate], pending: PendingSession
+    ) -> None:
+        self.session = session
+        self.aggregates = aggregates
+        self.pending = pending
+        self.guilds: list[int] = []
+
+
+class SessionTransfers:
+    """The sessions that leave worker `number`, and those that come."""
+
+    def __init__(self, gateway: Gateway, number: int, peers: TransferPeers) -> None:
+        self._gateway = gateway
+        self._number = number
+        self._peers = peers
+        self._in_transit: dict[str, asyncio.Event] = {}
+        """The sessions that are on their way here. The event is set when they are complete."""
+        self._incoming: dict[str, _IncomingSession] = {}
+        """Those of them that take part in a turn."""
+        self._fetching: dict[str, asyncio.Task[bool]] = {}
+        self._released_at = 0.0
+        """When sessions last left this worker."""
+        gateway.fetch_session = self.fetch
+
+    # In the old worker
+
+    def is_incoming(self, session_id: str) -> bool:
+        """Return whether a session is on its way here."""
+        return session_id in self._in_transit
+
+    def describe(self, session_id: str) -> bytes:
+        """Return a session of this worker without its events; nothing if it is elsewhere."""
+        session = self._gateway.sessions.get(session_id)
+        if session is None:
+            return b""
+        return _encode([dump_session(self._gateway, session, [])])
+
+    async def find(self, session_id: str) -> bytes:
+        """Return what `describe` says, after a session on its way here has arrived.
+
+        A doubted session that cannot be checked is not found, so its client identifies again.
+        """
+        await self._wait_for_transfer(session_id)
+        found = self.describe(session_id)
+        if not await self._verify([session_id]):
+            return b""
+        return self.describe(session_id) or found  # A third worker may have it now.
+
+    async def _verify(self, session_ids: Sequence[str]) -> bool:
+        """Check the doubted ones among these sessions; return False if that has failed."""
+        sessions = self._gateway.sessions
+        with suppress(ApiError):
+            # Another takeover during the check doubts them again.
+            while unverified := [sessions[i].user_id for i in session_ids if self.is_unverified(i)]:
+                await self._gateway.hub.unverified.verify(unverified)
+            return True
+        return False
+
+    def is_unverified(self, session_id: str) -> bool:
+        """Return whether `find` must check a session before it can describe it."""
+        hub, session = self._gateway.hub, self._gateway.sessions.get(session_id)
+        if session is None:
+            return False
+        return session.user_id in hub.unverified.users or bool(hub.dms.unconfirmed(session.user_id))
+
+    async def hand_over_all(self, hand_over: Callable[[bytes], Awaitable[None]]) -> None:
+        """Give all sessions away, because this worker ends.
+
+        `hand_over` lets another worker bring these sessions to itself.
+        """
+        sessions, now = self._gateway.sessions, self._gateway.runtime.clock.now
+        self._released_at = now()
+        remaining: list[str] = []
+        # A gateway that is closing gets no new sessions, but some may still be on their way here.
+        while sessions or self._in_transit:
+            remaining = remaining or list(sessions)
+            batch_ids, remaining = remaining[:BATCH_SIZE], remaining[BATCH_SIZE:]
+            await self._verify(batch_ids)
+            batch = [sessions[i] for i in batch_ids if i in sessions and not self.is_unverified(i)]
+            # If the owner or the heir ends meanwhile, the next round finds others.
+            with suppress(ApiError):
+                if batch:
+                    await hand_over(
+                        _encode([dump_session(self._gateway, each, []) for each in batch])
+                    )
+            if not sessions and not self._in_transit:
+                return
+            if now() > self._released_at + HANDOVER_TIMEOUT_S:
+                logger.warning("sessions lost count=%d", len(sessions))
+                return
+            await asyncio.sleep(0 if remaining else RETRY_DELAY_S)
+
+    # In all workers
+
+    def apply_barrier(self, barrier: TransferBarrier) -> bytes:
+        """Let sessions leave, or let them arrive. Call this in its place among the commits."""
+        if barrier.to == self._number:
+            self._join_incoming(barrier.session_ids)
+            return b""
+        sessions = self._gateway.sessions
+        # A session that has arrived without its earlier events must not leave without them.
+        ids = [
+            session_id
+            for session_id in barrier.session_ids
+            if session_id in sessions and session_id not in self._in_transit
+        ]
+        # After a takeover since `find`, the new worker must ask again.
+        leaving = [sessions[each] for each in ids if not self.is_unverified(each)]
+        if not leaving:
+            return b""
+        self._released_at = self._gateway.runtime.clock.now()
+        payloads = PayloadTable()
+        described = [
+            dump_session(self._gateway, each, payloads.add_events(each)) for each in leaving
+        ]
+        voice = [self._gateway.release(each) for each in leaving]
+        return _encode(_TransferPayload(payloads.rows, described, voice))
+
+    # In the new worker
+
+    async def fetch(self, session_id: str, token: bytes) -> None:
+        """Bring a session of the user with this token here, if another worker has it.
+
+        Raises Refused if nobody can tell whether the session still exists.
+        """
+        await self._wait_for_transfer(session_id)
+        if session_id in self._gateway.sessions:
+            return
+        fetching = self._fetching.get(session_id)
+        if fetching is None:
+            fetching = self._gateway.runtime.tasks.start(
+                self._fetch(session_id, token), name="fetch-session"
+            )
+            self._fetching[session_id] = fetching
+            fetching.add_done_callback(lambda _: self._fetching.pop(session_id, None))
+        if not await asyncio.shield(fetching):
+            raise ApiError(SHUTTING_DOWN)
+
+    async def _wait_for_transfer(self, session_id: str) -> None:
+        """Wait for a session that is just moving here."""
+        while (done := self._in_transit.get(session_id)) is not None:
+            await done.wait()
+
+    async def _fetch(self, session_id: str, token: bytes) -> bool:
+        """Return whether the session is here now, or certainly cannot be resumed."""
+        now = self._gateway.runtime.clock.now
+        deadline = now() + FETCH_TIMEOUT_S
+        try:
+            while now() < deadline:
+                found = await self._peers.find_session(session_id)
+                if not found:
+                    logger.info("session not found session=%s", session_id)
+                    return True
+                (saved,) = msgspec.msgpack.decode(found, type=tuple[SavedSession])
+                if saved.token != token:
+                    return True
+                await self._wait_for_transfer(session_id)
+                await self._pull([saved])
+                if session_id in self._gateway.sessions:
+                    return True
+        except ApiError:
+            pass
+        return False
+
+    async def adopt(self, sessions: bytes) -> None:
+        """Bring sessions here from a worker that ends."""
+        await self._pull(msgspec.msgpack.decode(sessions, type=list[SavedSession]))
+
+    async def _pull(self, found: Iterable[SavedSession]) -> None:
+        if self._gateway.closing:
+            raise ApiError(SHUTTING_DOWN)
+        # A client can resume here while its session is already on its way.
+        moving = {saved.id: saved for saved in found if saved.id not in self._gateway.sessions}
+        others = moving.keys() & self._in_transit.keys()
+        for each in others:
+            del moving[each]
+        done = asyncio.Event()
+        self._in_transit |= dict.fromkeys(moving, done)
+        try:
+            await self._transfer([*moving.values()])
+        finally:
+            for each in moving:
+                del self._in_transit[each]
+            done.set()
+        for each in others:
+            await self._wait_for_transfer(each)
+
+    async def _transfer(self, found: Sequence[SavedSession]) -> None:
+        hub = self._gateway.hub
+        incoming: dict[str, _IncomingSession] = {}
+        with ExitStack() as watched:
+
+            async def prepare(
+                saved: SavedSession, session: Session, pending: PendingSession
+            ) -> None:
+                aggregates = await hub.load_guilds(session, saved.guilds)
+                await hub.dms.follow(saved.user_id)
+                incoming[saved.id] = _IncomingSession(session, aggregates, pending)
+
+            sessions = [load_session(saved, ()) for saved in found]
+            pending_sessions = [
+                watched.enter_context(hub.pending_sessions.watch(session)) for session in sessions
+            ]
+            await hub.runtime.load_users(saved.user_id for saved in found)
+            friends = self._track_online_friends(
+                {saved.user_id for saved in found if not saved.bot}
+            )
+            await asyncio.gather(friends, *map(prepare, found, sessions, pending_sessions))
+            self._incoming |= incoming
+            barrier = TransferBarrier([*incoming], self._number)
+            try:
+                if response := await self._peers.run_barrier(barrier):
+                    self._complete(
+                        incoming, msgspec.msgpack.decode(response, type=_TransferPayload)
+                    )
+            finally:
+                for session_id in barrier.session_ids:
+                    del self._incoming[session_id]
+                # The client ended the session meanwhile, it went to a third worker, or the owner
+                # ended before the answer, which has the session's events.
+                for remaining in incoming.values():
+                    if remaining.session.id in hub.sessions:
+                        hub.end(remaining.session)
+
+    async def _track_online_friends(self, user_ids: set[int]) -> None:
+        """Note the online friends of these users, as a log-in does. `StaleStateReaper` needs them.
+
+        The friends may have come online before this worker started.
+        """
+        runtime, router = self._gateway.runtime, self._gateway.hub.router
+        if runtime.is_leader or not user_ids:
+            return
+        with suppress(ApiError, DatabaseUnavailableError):  # The sessions matter more.
+            audiences = await runtime.metadata.presence_audiences(user_ids)
+            friends = {friend for _, each in audiences.values() for friend in each}
+            unknown = friends - router.online_friends - router.online_in_ready
+            found = await get_presences(runtime, [*unknown])
+            router.online_in_ready.update(i for i, each in found.items() if each is not None)
+
+    def _join_incoming(self, session_ids: Iterable[str]) -> None:
+        hub = self._gateway.hub
+        for session_id in session_ids:
+            incoming = self._incoming.get(session_id)
+            if incoming is not None:
+                aggregates = hub.join(
+                    incoming.session, incoming.aggregates, incoming.pending.joined_guilds
+                )
+                incoming.guilds = [aggregate.id for aggregate in aggregates]
+                hub.await_resume(incoming.session, hub.runtime.clock.now())
+
+    def _complete(self, incoming: dict[str, _IncomingSession], moved: _TransferPayload) -> None:
+        """Put the events from the old worker before those that came since the turn."""
+        payloads = [Payload.from_json(t, d) for t, d in moved.payloads]
+        for saved, voice in zip(moved.sessions, moved.voice, strict=True):
+            entry = incoming.pop(saved.id, None)
+            if entry is not None and entry.session.id in self._gateway.sessions:
+                self._restore(entry, saved, payloads, voice)
+
+    def _restore(
+        self,
+        incoming: _IncomingSession,
+        saved: SavedSession,
+        payloads: Sequence[Payload],
+        voice: Iterable[int],
+    ) -> None:
+        hub, session = self._gateway.hub, incoming.session
+        if sorted(incoming.guilds) != saved.guilds:
+            # The user joined or left a guild meanwhile, and the events of that are incomplete.
+            logger.info("session not moved session=%s", session.id)
+            self._gateway.drop(session)
+            return
+        session.base, session.sent = saved.base, saved.sent
+        session.events[:0] = [payloads[index] for index in saved.events]
+        session.token, session.presence = saved.token, saved.presence or session.presence
+        session.present = saved.present
+        hub.voice.adopt(session, voice)
+        hub.subscriptions.restore(session, saved.follows)

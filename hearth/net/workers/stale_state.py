@@ -1,0 +1,180 @@
+"""Removes presences and voice states from a worker's copies if only a former owner knew them.
+
+Both live in memory. A new owner publishes those that go on again, which replaces their objects.
+"""
+
+import asyncio
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
+from functools import partial
+from itertools import repeat
+
+from hearth.actions.users.presence import get_presence
+from hearth.core.commits import SNAPSHOT_TABLES, Commit, Entity, apply_commit
+from hearth.core.errors import ApiError
+from hearth.core.events.base import Event
+from hearth.core.ports.errors import DatabaseUnavailableError
+from hearth.core.users.events import FriendPresence, PresenceUpdate
+from hearth.core.users.presence import Presence, SharedPresence, clear_interned_presences
+from hearth.core.voice.events import CallDelete, StageInstanceDelete, VoiceStateUpdate
+from hearth.core.voice.models import Call, StageInstance, VoiceState
+from hearth.net.gateway.audience import EventRouter
+from hearth.net.gateway.connection import OFFLINE_DELAY_S
+from hearth.net.workers.follower import LeaderClient
+from hearth.runtime.aggregate import Aggregate
+from hearth.runtime.runtime import Runtime
+
+_VOICE_TABLES = "voice_states", "voice_channels", "stages", "calls"
+
+RETRY_DELAY_S = 1.0
+"""Pause after the database or the owner did not answer, in seconds."""
+
+REPLICAS_PER_STEP = 500
+"""Copies that are looked at in one step of the event loop."""
+
+StaleEntity = tuple[Aggregate, Entity]
+
+StalePresences = tuple[Aggregate, dict[int, SharedPresence]]
+
+
+class StaleStateReaper:
+    """The leftovers in `runtime`.
+
+    Presences stay for `OFFLINE_DELAY_S`, and voice states for `voice_grace_s`.
+    """
+
+    def __init__(
+        self, runtime: Runtime, router: EventRouter, leader: LeaderClient, voice_grace_s: float
+    ) -> None:
+        self._runtime, self._router, self._leader, self._voice_grace_s = (
+            runtime,
+            router,
+            leader,
+            voice_grace_s,
+        )
+        self._unverified: set[int] = set()
+        """Users whom a former owner has shown as online."""
+        self._task: asyncio.Task[None] | None = None
+        self._unscanned: dict[int, Aggregate] = {}
+        self._voice: list[StaleEntity] = []
+        self._presences: list[StalePresences] = []
+
+    def start(self, aggregates: Mapping[int, Aggregate], confirmed: asyncio.Event) -> None:
+        """Doubt what these copies hold, because there is a new owner.
+
+        Presences stay longer if the owner needs long until all copies are `confirmed`.
+        """
+        if self._task is not None:
+            self._task.cancel()
+        clear_interned_presences()
+        for online in self._router.online_friends, self._router.online_in_ready:
+            self._unverified |= online
+            online.clear()
+        self._unscanned, self._voice, self._presences = dict(aggregates), [], []
+        self._task = self._runtime.tasks.start(self._reap_later(confirmed), name="leftovers")
+
+    def scan(self, aggregate_id: int) -> None:
+        """Note what a copy holds. Call this before it gets the first commit of the new owner."""
+        if (aggregate := self._unscanned.pop(aggregate_id, None)) is not None:
+            self._voice += _voice_entities(aggregate)
+            if aggregate.snapshot is not None and aggregate.snapshot.presences:
+                self._presences.append((aggregate, dict(aggregate.snapshot.presences)))
+
+    async def _reap_later(self, confirmed: asyncio.Event) -> None:
+        await self._leader.wait_synced()
+        await asyncio.sleep(self._voice_grace_s)
+        for count, aggregate_id in enumerate([*self._unscanned], 1):
+            self.scan(aggregate_id)
+            if not count % REPLICAS_PER_STEP:
+                await asyncio.sleep(0)
+        voice, presences = self._voice, self._presences
+        self._unscanned, self._voice, self._presences = {}, [], []
+        self._remove([*filter(self._is_stale, voice)])
+        await confirmed.wait()
+        await asyncio.sleep(OFFLINE_DELAY_S - self._voice_grace_s)
+        removed = [
+            (aggregate, each)
+            for aggregate, entries in presences
+            for each in self._stale_presences(aggregate, entries)
+        ]
+        self._remove(removed)
+        self._unverified.update(each.user_id for _, each in removed)
+        self._unverified -= self._router.online_friends
+        for user_id in [*self._unverified]:
+            await retry_until_available(partial(self._notify_friends, user_id))
+            self._unverified.remove(user_id)
+
+    async def _notify_friends(self, user_id: int) -> None:
+        """Show a user as offline to the friends here, unless the owner has a presence for them."""
+        runtime = self._runtime
+        _, friends = (await runtime.metadata.presence_audiences([user_id]))[user_id]
+        is_gone = friends and await get_presence(runtime, user_id) is None
+        if is_gone and user_id not in self._router.online_friends:
+            offline = [FriendPresence(friend, user_id, None) for friend in friends]
+            publish_locally(runtime, runtime.null_aggregate, offline)
+
+    def _is_stale(self, stale: StaleEntity) -> bool:
+        aggregate, entity = stale
+        if self._runtime.aggregates.get(aggregate.id) is not aggregate:
+            return False
+        table, key_field = SNAPSHOT_TABLES[type(entity)]
+        return getattr(aggregate.snapshot, table).get(getattr(entity, key_field)) is entity
+
+    def _stale_presences(
+        self, aggregate: Aggregate, entries: Mapping[int, SharedPresence]
+    ) -> list[Presence]:
+        """Return those of an aggregate's presences that the owner has not replaced."""
+        if (
+            self._runtime.aggregates.get(aggregate.id) is not aggregate
+            or aggregate.snapshot is None
+        ):
+            return []
+        now = aggregate.snapshot.presences
+        return [
+            each.for_user(user_id) for user_id, each in entries.items() if now.get(user_id) is each
+        ]
+
+    def _remove(self, stale: Iterable[StaleEntity]) -> None:
+        for aggregate, entity in stale:
+            publish_locally(self._runtime, aggregate, _removal_events(entity), [entity])
+
+
+async def retry_until_available(work: Callable[[], Awaitable[None]]) -> None:
+    """Repeat `work` until the database and the owner answer."""
+    while True:
+        try:
+            return await work()
+        except (ApiError, DatabaseUnavailableError):
+            await asyncio.sleep(RETRY_DELAY_S)
+
+
+def publish_locally(
+    runtime: Runtime, aggregate: Aggregate, events: Sequence[Event], delete: Sequence[Entity] = ()
+) -> None:
+    """Change a copy and tell its sessions, in this process only. The copy keeps its number."""
+    commit = Commit(aggregate.id, 0, aggregate.version, (), delete, events)
+    if delete and aggregate.snapshot is not None:
+        aggregate.set_snapshot(apply_commit(aggregate.snapshot, commit), rebuild=False)
+        aggregate.mark_cache_stale()
+    for receiver in runtime.receivers:
+        receiver(aggregate, aggregate.visibility, commit)
+
+
+def _voice_entities(aggregate: Aggregate) -> Iterator[StaleEntity]:
+    for table in _VOICE_TABLES if aggregate.snapshot is not None else ():
+        if entries := getattr(aggregate.snapshot, table):
+            yield from zip(repeat(aggregate), entries.values())
+
+
+def _removal_events(entity: Entity) -> list[Event]:
+    """Return the events that tell clients of an object's end."""
+    match entity:
+        case Presence():
+            return [PresenceUpdate(entity.user_id, None)]
+        case VoiceState():
+            return [VoiceStateUpdate(entity, None, gone=True)]
+        case StageInstance():
+            return [StageInstanceDelete(entity)]
+        case Call():
+            return [CallDelete(entity)]
+        case _:
+            return []

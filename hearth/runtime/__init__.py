@@ -1,0 +1,1 @@
+"""The in-memory state that operations act on, and the dispatcher that runs them."""

@@ -1,0 +1,219 @@
+"""Aggregates: everything that changes for one guild, private channel or user."""
+
+from collections.abc import Sequence
+from typing import Any, Protocol
+
+import msgspec
+from msgspec import Raw, Struct
+
+from hearth.core.guilds.channels import FORUM_TYPES
+from hearth.core.guilds.members import Member, member_object
+from hearth.core.guilds.models import Snapshot
+from hearth.core.messages.files.attachments import Attachment, AttachmentObject
+from hearth.core.messages.log import MessageLog
+from hearth.core.moderation.raid_detection import JoinMeter
+from hearth.core.ports.clock import Clock
+from hearth.core.users.models import User
+from hearth.core.users.presence import ClientPresence, Presence, intern_presence
+from hearth.core.visibility import VisibilityIndex, build_visibility
+from hearth.core.voice.permissions import VoiceTicket
+from hearth.runtime.call_state import CallState
+from hearth.runtime.state.automod import AutomodState
+
+UNCONFIRMED = -2
+"""The number of a copy that was not compared with the present owner yet. No commit follows it."""
+
+
+class AggregateHost(Protocol):
+    """The part of the runtime that aggregates use."""
+
+    @property
+    def clock(self) -> Clock:
+        """The clock of the process."""
+        ...
+
+    @property
+    def log(self) -> MessageLog:
+        """The message log."""
+        ...
+
+    def user(self, user_id: int) -> User:
+        """Return a user that was loaded before; an unknown one is shown as deleted."""
+        ...
+
+    def sign_attachments(
+        self, channel_id: int, attachments: Sequence[Attachment]
+    ) -> tuple[AttachmentObject, ...]:
+        """Return attachments with signed addresses that are valid for a day."""
+        ...
+
+
+class _MemberJson(Struct, frozen=True, gc=False):
+    """The JSON of a member, with the objects that it was made from."""
+
+    member: Member
+    user: User
+    json: Raw
+
+
+class RenderedGuild(Struct, gc=False):
+    """Rendered parts of a guild, with the objects that they were made from."""
+
+    sources: tuple[object, ...]
+    newest: list[tuple[int | None, int | None]]
+    """The newest message and the time of the newest pin, by channel."""
+    parts: dict[str, Any]
+    is_fresh: bool = True
+    """Whether nothing but presences has changed since the last comparison."""
+
+
+class Aggregate:
+    """Everything that changes for one key: the ID of a guild, a private channel or a user.
+
+    The owner process changes the aggregate under its lock. Other processes have a copy with the
+    snapshot and its number. The aggregate of an idle user must stay small: there is one for each
+    session.
+    """
+
+    __slots__ = (
+        "_automod",
+        "_call_state",
+        "_member_json",
+        "_render_cache",
+        "_runtime",
+        "_tickets",
+        "id",
+        "joins",
+        "presences",
+        "snapshot",
+        "used_at",
+        "version",
+        "visibility",
+        "went_offline",
+    )
+
+    def __init__(self, runtime: AggregateHost, aggregate_id: int) -> None:
+        self._runtime = runtime
+        self.id = aggregate_id
+        self.version = 0
+        """Number of the last commit."""
+        self.snapshot: Snapshot | None = None
+        self.visibility: VisibilityIndex | None = None
+        self.presences: tuple[ClientPresence, ...] = ()
+        """The presence of each session, in the aggregate of a user."""
+        self.went_offline = False
+        """Whether this owner has ever shown the user as offline."""
+        self.used_at = runtime.clock.now()
+        """Time of the last use, in monotonic seconds."""
+        self.joins: JoinMeter | None = None
+        """The recent joins of a guild, in its owner process."""
+        self._member_json: dict[int, _MemberJson] | None = None
+        self._render_cache: dict[tuple[int, ...], RenderedGuild] | None = None
+        self._call_state: CallState | None = None
+        self._automod: AutomodState | None = None
+        self._tickets: dict[int, VoiceTicket] | None = None
+
+    @property
+    def call_state(self) -> CallState:
+        """The lock and the counters of calls; created at the first use."""
+        if self._call_state is None:
+            self._call_state = CallState()
+        return self._call_state
+
+    @property
+    def automod(self) -> AutomodState:
+        """The compiled rules and recent messages of a guild; created at the first use."""
+        if self._automod is None:
+            self._automod = AutomodState()
+        return self._automod
+
+    @property
+    def tickets(self) -> dict[int, VoiceTicket]:
+        """The voice tickets by user; created at the first use."""
+        if self._tickets is None:
+            self._tickets = {}
+        return self._tickets
+
+    @property
+    def render_cache(self) -> dict[tuple[int, ...], RenderedGuild]:
+        """Rendered parts by visible channels, until the next `prune`; created at the first use."""
+        if self._render_cache is None:
+            self._render_cache = {}
+        return self._render_cache
+
+    def mark_cache_stale(self) -> None:
+        """Compare `render_cache` parts before their next use, because a commit may have changed
+        them.
+        """
+        if self._render_cache is not None:
+            for each in self._render_cache.values():
+                each.is_fresh = False
+
+    def release_if_idle(self) -> None:
+        """Free `call_state` after the last call, if nothing is counted."""
+        if self._call_state is not None and self._call_state.is_idle:
+            self._call_state = None
+
+    def prune(self, now: float) -> bool:
+        """Free what is not needed any more; return whether no call is running or counted."""
+        self._render_cache = None
+        if self._call_state is not None and self._call_state.prune(now):
+            self._call_state = None
+        return self._call_state is None
+
+    def set_snapshot(self, snapshot: Snapshot, *, rebuild: bool = True) -> None:
+        """Replace the snapshot. `rebuild` the views if channels or roles may have changed."""
+        self.snapshot = snapshot
+        if rebuild and snapshot.guild is not None:
+            self.visibility = build_visibility(snapshot)
+
+    def unchanged_presences(self, saved: Sequence[object]) -> set[int]:
+        """Return the users of those presences in `saved` that the snapshot has already."""
+        known = {} if self.snapshot is None else self.snapshot.presences
+        return {
+            each.user_id
+            for each in saved
+            if type(each) is Presence and known.get(each.user_id) == intern_presence(each)
+        }
+
+    def member_json(self, member: Member) -> Raw:
+        """Return a member as JSON for lists of all members, rendered once and kept."""
+        if self._member_json is None:
+            self._member_json = {}
+        user = self.user(member.user_id)
+        cached = self._member_json.get(member.user_id)
+        if cached is not None and cached.member is member and cached.user is user:
+            return cached.json
+        rendered = Raw(msgspec.json.encode(member_object(member, user)))
+        self._member_json[member.user_id] = _MemberJson(member, user, rendered)
+        return rendered
+
+    # The context that events are rendered in (`core.events.base.Context`)
+
+    def user(self, user_id: int) -> User:
+        """Return a user that was loaded before; an unknown one is shown as deleted."""
+        return self._runtime.user(user_id)
+
+    def last_id(self, channel_id: int) -> int | None:
+        """Return the ID of the newest message of a channel, or of a forum's newest active post."""
+        last_id, snapshot = self._runtime.log.last_id(channel_id), self.snapshot
+        if last_id is None and snapshot is not None and snapshot.threads:
+            forum = snapshot.channels.get(channel_id)
+            if forum is not None and forum.type in FORUM_TYPES:
+                threads = snapshot.threads.items()
+                return max((i for i, t in threads if t.channel.parent_id == forum.id), default=None)
+        return last_id
+
+    def sign_attachments(
+        self, channel_id: int, attachments: Sequence[Attachment]
+    ) -> tuple[AttachmentObject, ...]:
+        """Return attachments with signed addresses that are valid for a day."""
+        return self._runtime.sign_attachments(channel_id, attachments)
+
+    def pinned(self, channel_id: int, message_id: int) -> bool:
+        """Return whether a message is pinned."""
+        return self._runtime.log.is_pinned(channel_id, message_id)
+
+    def last_pin_ms(self, channel_id: int) -> int | None:
+        """Return the time of a channel's newest pin."""
+        return self._runtime.log.last_pin_ms(channel_id)

@@ -1,0 +1,1 @@
+"""Per-process caches and write buffers in front of the metadata store."""

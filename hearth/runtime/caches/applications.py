@@ -1,0 +1,48 @@
+"""Applications in memory, so that calls of bots and interactions read no SQL for them."""
+
+from hearth.core.bots.request_log import RequestLogEntry
+from hearth.core.commits import Commit
+from hearth.core.ports.metadata import MetadataStore
+from hearth.core.users.models import Application
+
+
+class ApplicationCache:
+    """A cache of applications by ID. Commits keep it up to date."""
+
+    def __init__(self, metadata: MetadataStore) -> None:
+        self._metadata = metadata
+        self._loaded: dict[int, Application] = {}
+        self._version = 0
+        self.pending_log_entries: dict[int, tuple[RequestLogEntry, ...]] = {}
+        """Entries for the request logs that this process has not stored yet, by application."""
+
+    def get(self, application_id: int) -> Application | None:
+        """Return an application that was found before, unless it was deleted since."""
+        return self._loaded.get(application_id)
+
+    async def find(self, application_id: int) -> Application | None:
+        """Return the application with an ID, or None. A bot has the ID of its application."""
+        while (application := self._loaded.get(application_id)) is None:
+            version = self._version
+            application = await self._metadata.get_application(application_id)
+            if self._version == version:  # Otherwise the row can be out of date already.
+                if application is not None:
+                    self._loaded[application_id] = application
+                break
+        return application
+
+    def apply_commit(self, commit: Commit) -> None:
+        """Keep the applications that a commit saves, and forget those that it deletes."""
+        for entity in commit.delete:
+            if isinstance(entity, Application):
+                self._loaded.pop(entity.id, None)
+                self._version += 1
+        for entity in commit.save:
+            if isinstance(entity, Application):
+                self._loaded[entity.id] = entity
+                self._version += 1
+
+    def clear(self) -> None:
+        """Forget all applications, because a commit may have been missed."""
+        self._loaded.clear()
+        self._version += 1

@@ -1,0 +1,106 @@
+"""Archived threads stay in SQL. A snapshot has one only while calls use it."""
+
+import asyncio
+from collections.abc import Callable, Iterable, Sequence
+
+from msgspec.structs import replace
+
+from hearth.core.commits import Entity
+from hearth.core.guilds.models import Snapshot
+from hearth.core.ports.clock import Clock
+from hearth.core.ports.metadata import MetadataStore
+from hearth.core.threads.snapshots import thread_rows
+from hearth.runtime.aggregate import Aggregate
+from hearth.util.tasks import BackgroundTasks
+
+IDLE_TTL_S = 300.0
+"""Seconds after which an unused archived thread leaves its snapshot."""
+
+SOFT_LIMIT, OVER_LIMIT_TTL_S = 500, 30.0
+"""Archived threads in a snapshot from which on unused ones leave sooner, and these seconds."""
+
+Publish = Callable[[Aggregate, Sequence[Entity], Sequence[Entity]], None]
+
+
+class ArchivedThreadCache:
+    """Reads archived threads, and keeps those in use in the snapshots of every process."""
+
+    def __init__(
+        self, metadata: MetadataStore, tasks: BackgroundTasks, clock: Clock, publish: Publish
+    ) -> None:
+        self._metadata = metadata
+        self._tasks = tasks
+        self._clock = clock
+        self._publish = publish
+        self._loading: dict[int, asyncio.Task[Exception | None]] = {}
+        self._used_at: dict[int, float] = {}
+        """The time of the last call, by thread."""
+
+    async def extend_snapshot(self, snapshot: Snapshot, channel_ids: Iterable[int]) -> Snapshot:
+        """Return a snapshot that also has the archived threads among these IDs.
+
+        The result is for one read: its aggregate does not change, and no commit reaches it.
+        """
+        missing = {channel_id for channel_id in channel_ids if snapshot.channel(channel_id) is None}
+        if not missing or snapshot.guild is None:
+            return snapshot
+        return snapshot.with_threads(await self._metadata.threads(snapshot.guild.id, missing))
+
+    async def load(self, aggregate: Aggregate, channel_id: int) -> None:
+        """Put an archived thread into the snapshot of its aggregate, which this process owns.
+
+        Other IDs change nothing. Only a thread in the snapshot can change, so this needs no lock.
+        """
+        snapshot = aggregate.snapshot
+        if snapshot is None or snapshot.guild is None:
+            return
+        if channel_id in snapshot.threads or channel_id in snapshot.channels:
+            return
+        self._used_at[channel_id] = self._clock.now()
+        if channel_id in snapshot.archived:
+            return
+        loading = self._loading.get(channel_id)
+        if loading is None:
+            loading = self._tasks.start(
+                self._load(aggregate, channel_id), name=f"thread-{channel_id}"
+            )
+            self._loading[channel_id] = loading
+        if (error := await asyncio.shield(loading)) is not None:
+            raise error
+
+    async def _load(self, aggregate: Aggregate, thread_id: int) -> Exception | None:
+        try:
+            found = await self._metadata.threads(aggregate.id, [thread_id])
+        except Exception as error:  # noqa: BLE001 - each caller raises it
+            return error
+        finally:
+            del self._loading[thread_id]
+        snapshot = aggregate.snapshot
+        if not found or snapshot is None or snapshot.thread(thread_id) is not None:
+            return None
+        # The channel or some members may have left the guild during the read.
+        (thread,) = found
+        if thread.channel.archived and thread.channel.parent_id in snapshot.channels:
+            members = {i: each for i, each in thread.members.items() if i in snapshot.members}
+            if len(snapshot.archived) >= SOFT_LIMIT:
+                self._unload(aggregate, OVER_LIMIT_TTL_S)
+            self._publish(aggregate, thread_rows([replace(thread, members=members)]), ())
+        return None
+
+    def unload(self, aggregates: Iterable[Aggregate]) -> None:
+        """Remove the archived threads that no call has used for a while from these aggregates."""
+        remaining = [
+            thread_id
+            for aggregate in aggregates
+            for thread_id in self._unload(aggregate, IDLE_TTL_S)
+        ]
+        self._used_at = {thread_id: self._used_at[thread_id] for thread_id in remaining}
+
+    def _unload(self, aggregate: Aggregate, unused_s: float) -> list[int]:
+        """Remove an aggregate's archived threads that were unused for a time; return the others."""
+        archived = {} if aggregate.snapshot is None else aggregate.snapshot.archived
+        now = self._clock.now()
+        unused = {id for id in archived if now - self._used_at.setdefault(id, now) >= unused_s}
+        if unused:
+            self._publish(aggregate, (), [archived[id].channel for id in unused])
+        return [id for id in archived if id not in unused]

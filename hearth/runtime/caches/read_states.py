@@ -1,0 +1,99 @@
+"""Read marks: how far people have read. They are written to SQL together, every two seconds."""
+
+import asyncio
+import logging
+from collections.abc import Collection
+
+from hearth.core.ports.errors import DatabaseUnavailableError, StorageFullError
+from hearth.core.ports.metadata import MetadataStore
+from hearth.core.users.models import ReadState
+from hearth.util.tasks import BackgroundTasks
+
+logger = logging.getLogger(__name__)
+
+FLUSH_DELAY_S = 2.0
+"""Seconds until a new read mark is written. A crash before that loses the mark."""
+
+
+class ReadStateBuffer:
+    """The read marks that wait to be written."""
+
+    def __init__(self, metadata: MetadataStore, tasks: BackgroundTasks) -> None:
+        self._metadata = metadata
+        self._tasks = tasks
+        self._pending: dict[tuple[int, int], ReadState] = {}
+        self._in_flight: dict[tuple[int, int], ReadState] = {}
+        """Marks that are being written."""
+        self._rewinds: set[tuple[int, int]] = set()
+        """Waiting marks that make messages unread again."""
+        self._flush_task: asyncio.Task[None] | None = None
+        self._lock = asyncio.Lock()
+
+    def set(self, user_id: int, channel_id: int, message_id: int, *, rewind: bool = False) -> None:
+        """Remember that a user has read a channel up to a message.
+
+        Later messages that the user has read become unread again only with `rewind`.
+        """
+        key = user_id, channel_id
+        before = self._pending.get(key)
+        if rewind:
+            self._rewinds.add(key)
+        elif before is not None:
+            message_id = max(message_id, before.last_message_id)
+        self._pending[key] = ReadState(
+            user_id=user_id, channel_id=channel_id, last_message_id=message_id
+        )
+        if self._flush_task is None:
+            self._flush_task = self._tasks.start(self._flush_later(), name="read-marks")
+
+    def discard(self, user_id: int, channel_id: int) -> None:
+        """Drop a mark that waits to be written."""
+        self._pending.pop((user_id, channel_id), None)
+        self._rewinds.discard((user_id, channel_id))
+
+    def has_unwritten(self, user_id: int) -> bool:
+        """Return whether SQL may lack a mark of this user."""
+        return self._lock.locked() or any(reader == user_id for reader, _ in self._pending)
+
+    def unwritten(self, channel_id: int) -> dict[int, int]:
+        """Return how far users have read a channel, as far as SQL may lack it."""
+        return {
+            user_id: state.last_message_id
+            for states in (self._in_flight, self._pending)
+            for (user_id, state_channel_id), state in states.items()
+            if state_channel_id == channel_id
+        }
+
+    async def flush(self) -> None:
+        """Write all marks that wait."""
+        async with self._lock:
+            states, self._pending, self._flush_task = self._pending, {}, None
+            self._in_flight = states
+            if not states:
+                return
+            rewind, self._rewinds = self._rewinds, set()
+            try:
+                await self._metadata.mark_read(
+                    [state for key, state in states.items() if key not in rewind],
+                    [state for key, state in states.items() if key in rewind],
+                )
+            except DatabaseUnavailableError:
+                self._requeue(states, rewind)
+            except StorageFullError:
+                logger.warning("disk full, read marks lost=%d", len(states))
+            finally:
+                self._in_flight = {}
+
+    def _requeue(
+        self, states: dict[tuple[int, int], ReadState], rewind: Collection[tuple[int, int]]
+    ) -> None:
+        """Let marks wait again. Newer marks of the same channel win."""
+        for key, state in states.items():
+            if key in rewind and key in self._pending:
+                self._rewinds.add(key)
+            elif key not in self._rewinds:
+                self.set(*key, state.last_message_id, rewind=key in rewind)
+
+    async def _flush_later(self) -> None:
+        await asyncio.sleep(FLUSH_DELAY_S)
+        await self.flush()

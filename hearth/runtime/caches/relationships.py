@@ -1,0 +1,64 @@
+"""Relationships between users, cached because each direct message asks for them."""
+
+from collections.abc import Iterable
+
+from hearth.core.commits import Commit
+from hearth.core.ports.metadata import MetadataStore
+from hearth.core.users.relationships import Relationship, RelationshipType
+
+MAX_ENTRIES = 65_536
+"""Maximum number of cached relationships."""
+
+
+class RelationshipCache:
+    """A cache of relationships. Commits keep it up to date."""
+
+    def __init__(self, metadata: MetadataStore) -> None:
+        self._metadata = metadata
+        self._entries: dict[tuple[int, int], int] = {}
+        self._version = 0
+
+    async def get_type(self, user_id: int, other_id: int) -> int:
+        """Return what `other_id` is to `user_id`: a `RelationshipType`."""
+        key = user_id, other_id
+        cached = self._entries.get(key)
+        while cached is None:
+            version = self._version
+            row = await self._metadata.relationship(user_id, other_id)
+            if self._version == version:
+                cached = int(RelationshipType.NONE) if row is None else row.type
+                if len(self._entries) >= MAX_ENTRIES:
+                    del self._entries[next(iter(self._entries))]
+                self._entries[key] = cached
+            # Otherwise a relationship changed during the read. It may be this one, so read again.
+        return cached
+
+    async def is_blocked(self, user_id: int, other_id: int) -> bool:
+        """Return whether one of two users blocks the other."""
+        blocked = RelationshipType.BLOCKED
+        return (
+            await self.get_type(user_id, other_id) == blocked
+            or await self.get_type(other_id, user_id) == blocked
+        )
+
+    async def not_blocking(self, user_id: int, others: Iterable[int]) -> list[int]:
+        """Return those of `others` who have not blocked a user."""
+        blocked = RelationshipType.BLOCKED
+        return [id for id in others if id == user_id or await self.get_type(id, user_id) != blocked]
+
+    def apply_commit(self, commit: Commit) -> None:
+        """Update the cache after a commit."""
+        for entity in commit.save:
+            if isinstance(entity, Relationship):
+                self._version += 1
+                if (entity.user_id, entity.other_id) in self._entries:
+                    self._entries[entity.user_id, entity.other_id] = entity.type
+        for entity in commit.delete:
+            if isinstance(entity, Relationship):
+                self._version += 1
+                self._entries.pop((entity.user_id, entity.other_id), None)
+
+    def clear(self) -> None:
+        """Forget all relationships, because a commit may have been missed."""
+        self._entries.clear()
+        self._version += 1

@@ -1,0 +1,79 @@
+"""Caches the stored facts that sanctions depend on, so that sending a message reads no SQL."""
+
+from collections import defaultdict
+from collections.abc import Awaitable, Callable, Iterable
+from typing import Any, TypeVar
+
+from hearth.core.commits import Entity
+from hearth.core.community.models import WelcomeSettings
+from hearth.core.guilds.members import Departure
+from hearth.core.notifications.email.models import EmailAddress
+from hearth.core.ports.metadata import MetadataStore
+from hearth.core.users.auth.models import DELETED, SUSPENDED, Account
+
+MAX_ENTRIES = 65_536
+"""Maximum cached answers of each query."""
+
+T = TypeVar("T")
+
+
+class SanctionCache:
+    """Answers about a user's standing. Only the process that sees every write may cache them."""
+
+    def __init__(self, metadata: MetadataStore, *, cached: bool) -> None:
+        self._metadata = metadata
+        self._cached = cached
+        self._caches: defaultdict[object, dict[object, Any]] = defaultdict(dict)
+        """Answers by query, then by arguments."""
+        self._version = 0
+
+    async def is_suspended(self, user_id: int) -> bool:
+        """Return whether the operator has disabled an account, or the owner of a bot."""
+        return await self._read(self._metadata.is_suspended, user_id)
+
+    async def departure(self, guild_id: int, user_id: int) -> Departure | None:
+        """Return how a user last left a guild."""
+        found = await self._read(self._metadata.list_departures, guild_id, (user_id,))
+        return found[0] if found else None
+
+    async def has_verified_email(self, user_id: int) -> bool:
+        """Return whether a person has confirmed their current email address."""
+        address = await self._read(self._metadata.get_email_address, user_id)
+        return address is not None and address.verified_at_ms is not None
+
+    async def onboarding_roles(self, guild_id: int) -> set[int]:
+        """Return the roles that members can give themselves."""
+        welcome = await self._read(self._metadata.welcome_settings, guild_id)
+        prompts = welcome.prompts if welcome and welcome.onboarding_enabled else ()
+        return {id for prompt in prompts for option in prompt.options for id in option.role_ids}
+
+    def invalidate(self, written: Iterable[Entity]) -> None:
+        """Drop the answers that a write may have changed. The rest outlast a database outage."""
+        caches, metadata = self._caches, self._metadata
+        for entity in written:
+            match entity:
+                case Account():  # The account's bots change with it.
+                    query, now = metadata.is_suspended, entity.disabled == SUSPENDED
+                    caches[query] = {key: was for key, was in caches[query].items() if was == now}
+                    if entity.disabled == DELETED:  # Its departures go with it.
+                        caches[metadata.list_departures].clear()
+                case Departure():
+                    caches[metadata.list_departures].pop((entity.guild_id, (entity.user_id,)), None)
+                case EmailAddress():
+                    caches[metadata.get_email_address].pop((entity.user_id,), None)
+                case WelcomeSettings():
+                    caches[metadata.welcome_settings].pop((entity.guild_id,), None)
+                case _:
+                    continue
+            self._version += 1
+
+    async def _read(self, query: Callable[..., Awaitable[T]], *args: object) -> T:
+        if args in (cache := self._caches[query]):
+            return cache[args]
+        version = self._version
+        result = await query(*args)
+        if self._cached and version == self._version:  # After a write, it may be stale.
+            if len(cache) >= MAX_ENTRIES:
+                del cache[next(iter(cache))]
+            cache[args] = result
+        return result

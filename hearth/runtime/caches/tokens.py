@@ -1,0 +1,92 @@
+"""Tokens in memory: finds out who calls, without reading SQL at each call."""
+
+import hashlib
+
+from hearth.core.commits import Commit
+from hearth.core.operations import Principal
+from hearth.core.ports.metadata import MetadataStore
+from hearth.core.users.models import CONTENT_INTENT_FLAGS, Application, Token
+from hearth.runtime.caches.users import UserCache
+
+MAX_REVOKED = 10_000
+"""Revoked tokens that are remembered for workers whose cache is late."""
+
+
+class TokenCache:
+    """A cache of valid tokens. Commits remove revoked ones."""
+
+    def __init__(self, metadata: MetadataStore, users: UserCache) -> None:
+        self._metadata = metadata
+        self._users = users
+        self._principals: dict[bytes, Principal] = {}
+        self._revocations = 0
+        self.revoked: dict[bytes, None] = {}
+        """The tokens that were revoked last."""
+        self.used: set[bytes] = set()
+        """Tokens that were used since their last use was written down."""
+
+    async def authenticate(self, token: str) -> Principal | None:
+        """Return the caller with this token, or None if the token is invalid.
+
+        The prefixes `Bot ` and `Bearer ` are optional.
+        """
+        bare = token.removeprefix("Bot ").removeprefix("Bearer ").strip()
+        # The HTTP door turns bytes that are not UTF-8 into lone surrogates.
+        digest = hashlib.sha256(bare.encode(errors="surrogateescape")).digest()
+        cached = self._principals.get(digest)
+        if cached is not None:
+            self.used.add(digest)
+            return cached
+        while True:
+            revocations = self._revocations
+            caller = await self._metadata.token_owner(digest)
+            if caller is None:
+                return None
+            await self._users.load([caller.user_id])
+            if self._revocations == revocations:
+                break
+            # A token was revoked during the reads. It may be this one, so read again.
+        user = self._users.get(caller.user_id)
+        if user is None:
+            return None
+        who = Principal(
+            kind="bot" if user.bot else "user",
+            user_id=user.id,
+            token=digest,
+            mfa=caller.mfa,
+            content=caller.flags & CONTENT_INTENT_FLAGS != 0,
+        )
+        self._principals[digest] = who
+        self.used.add(digest)
+        return who
+
+    def is_cached(self, principal: Principal) -> bool:
+        """Return whether a caller's token is still in the cache, and therefore valid."""
+        return principal.token in self._principals
+
+    def apply_commit(self, commit: Commit) -> None:
+        """Forget the tokens that a commit deletes, and those of applications that it changes."""
+        if commit.unknown_types:  # It may revoke any token.
+            self.clear()
+        for entity in commit.save:
+            if isinstance(entity, Application):
+                # The bot's right to read contents may have changed.
+                cached = self._principals.items()
+                for digest in [each for each, caller in cached if caller.user_id == entity.bot_id]:
+                    del self._principals[digest]
+                self._revocations += 1
+            elif isinstance(entity, Token):  # A paused token is valid again.
+                self.revoked.pop(entity.hash, None)
+        for entity in commit.delete:
+            if isinstance(entity, Token):
+                self._principals.pop(entity.hash, None)
+                self.used.discard(entity.hash)
+                self.revoked[entity.hash] = None
+                if len(self.revoked) > MAX_REVOKED:
+                    del self.revoked[next(iter(self.revoked))]
+                self._revocations += 1
+
+    def clear(self) -> None:
+        """Forget all tokens, because a commit may have been missed."""
+        self._principals.clear()
+        self._revocations += 1

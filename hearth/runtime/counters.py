@@ -1,0 +1,145 @@
+"""The counters that last for minutes or hours, and the job that keeps them on a shelf.
+
+Calls read and change memory only. The job saves changes afterwards, so no call waits for it.
+"""
+
+import asyncio
+import json
+import logging
+from contextlib import suppress
+from itertools import islice
+from typing import Any, cast
+
+from hearth.core.counters import CounterKey, CounterTable, CounterValue
+from hearth.core.ports.cache import CacheEntry, SharedCache
+from hearth.core.ports.clock import Clock
+from hearth.core.ports.errors import StorageUnavailableError
+from hearth.core.rate_limits import Quota
+from hearth.core.users.auth.throttle import LoginThrottle
+
+logger = logging.getLogger(__name__)
+
+CACHE_GROUP = "counters"
+
+SAVE_INTERVAL_S = 0.5
+"""Seconds between two saves. A crash loses the counts of this time."""
+
+FINAL_SAVE_TIMEOUT_S = 1.0
+"""Seconds for the last save when the server stops."""
+
+BATCH_SIZE = 100
+"""Maximum counts that one step of the event loop saves."""
+
+
+class PersistentCounters:
+    """All lasting counters of a server."""
+
+    def __init__(self) -> None:
+        self.failures = LoginThrottle()
+        """Failed log-ins, and new accounts of each address."""
+        self.uploads = Quota()
+        """Bytes of files that each user has sent."""
+        self.letters = Quota()
+        """Emails to each person and to each address."""
+        self.previews = Quota()
+        """Pages that were read for each author and from each host."""
+        self.slow_mode = Quota()
+        """Messages by channel and author."""
+        self.calls = Quota()
+        """Calls under rate limits with long windows."""
+
+    def by_wire_name(self) -> dict[str, CounterTable]:
+        """Return the counters by the names under which they are stored."""
+        return {
+            "failures": self.failures,
+            "uploads": self.uploads,
+            "letters": self.letters,
+            "previews": self.previews,
+            "slow_mode": self.slow_mode,
+            "calls": self.calls,
+        }
+
+
+class CounterSaver:
+    """Loads the counts of earlier processes once, and saves each change."""
+
+    def __init__(self, counters: PersistentCounters, cache: SharedCache, clock: Clock) -> None:
+        self._tables = counters.by_wire_name()
+        self._cache = cache
+        self._clock = clock
+        self._is_loaded = False
+        self.last_error = ""
+        """Why the last save failed. Empty if it succeeded."""
+        for table in self._tables.values():
+            table.changed = set(table.rows)
+
+    async def run(self) -> None:
+        """Save until cancelled, and once more then."""
+        try:
+            while True:
+                await self.save()
+                await asyncio.sleep(SAVE_INTERVAL_S)
+        finally:
+            with suppress(TimeoutError):
+                async with asyncio.timeout(FINAL_SAVE_TIMEOUT_S):
+                    await self.save()
+
+    async def save(self) -> None:
+        """Bring the shelf up to date. If it is away, a later call does."""
+        try:
+            await self._cache.put(CACHE_GROUP, ())
+            if not self._is_loaded:
+                await self._load()
+            for name, table in self._tables.items():
+                await self._save(name, table)
+        except StorageUnavailableError as error:
+            if str(error) != self.last_error:
+                logger.warning("counters are only in memory reason=%s", error)
+            self.last_error = str(error)
+        else:
+            if self.last_error:
+                logger.info("counters are saved again")
+            self.last_error = ""
+
+    async def _load(self) -> None:
+        found: dict[tuple[str, CounterKey], CounterValue] = {}
+        offset_s = self._clock.wall() - self._clock.now()
+        async for page in self._cache.scan(CACHE_GROUP):
+            for name, key, amount, ends, until, *_ in map(json.loads, page):
+                if name in self._tables:  # A later version can have more.
+                    found[name, _decode_key(key)] = CounterValue(
+                        amount, ends - offset_s, until - offset_s
+                    )
+        # In one step, so that a failure cannot add a count twice.
+        now = self._clock.now()
+        for (name, key), count in found.items():
+            self._tables[name].merge(key, count, now)
+        self._is_loaded = True
+        logger.info("counters loaded count=%d", len(found))
+
+    async def _save(self, name: str, table: CounterTable) -> None:
+        assert table.changed is not None
+        if self.last_error:  # The shelf may have lost everything.
+            table.changed.update(table.rows)
+        waiting = iter(list(table.changed))
+        while keys := list(islice(waiting, BATCH_SIZE)):
+            table.changed.difference_update(keys)
+            try:
+                await self._cache.put(CACHE_GROUP, [self._to_entry(name, key) for key in keys])
+            except BaseException:
+                table.changed.update(keys)
+                raise
+
+    def _to_entry(self, table: str, key: CounterKey) -> CacheEntry:
+        """Return the stored form of a count, whose times are Unix seconds."""
+        now, name = self._clock.now(), json.dumps([table, key]).encode()
+        count = self._tables[table].get(key, now)
+        if count is None:
+            return CacheEntry(name)
+        offset_s = self._clock.wall() - now
+        value = [table, key, count.amount, count.ends + offset_s, count.until + offset_s]
+        return CacheEntry(name, json.dumps(value).encode(), count.ends - now)
+
+
+def _decode_key(stored: Any) -> CounterKey:
+    return tuple(cast("list[Any]", stored)) if isinstance(stored, list) else stored

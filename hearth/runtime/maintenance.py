@@ -1,0 +1,123 @@
+"""Upkeep of the stores: deletes what nothing needs any more, and checks what is left."""
+
+import asyncio
+from collections.abc import Awaitable, Iterable, Sequence
+from functools import partial
+
+from hearth.core.messages.record import decode_record
+from hearth.core.ports.errors import StorageFullError, StorageOpenError, StorageUnavailableError
+from hearth.runtime.runtime import Runtime
+
+CONSUMERS = ("unread", "attachments", "notifications", "crossposts")
+"""Consumers of the journal (`hearth.actions.messages.consumers`)."""
+
+BATCH_SIZE = 1000
+"""Channels that are looked up at once."""
+
+RETAINED_JOURNAL_ROWS = 100_000
+"""Number of journal rows that stay after all consumers have read them, for `check_stores`."""
+
+PURGE_TASK = "purge-channels"
+"""The name of the tasks that delete the messages of channels."""
+
+
+def purge_channels(runtime: Runtime, channel_ids: Iterable[int]) -> None:
+    """Delete the messages of deleted channels in the background."""
+    runtime.tasks.start(_purge_all(runtime, list(channel_ids)), name=PURGE_TASK)
+
+
+async def _purge_all(runtime: Runtime, channel_ids: list[int]) -> None:
+    for channel_id in channel_ids:
+        await _purge(runtime, channel_id)
+
+
+async def _purge(runtime: Runtime, channel_id: int) -> None:
+    """Delete the messages of a channel. While their storage is away, wait for it."""
+    while True:
+        try:
+            await runtime.log.purge(channel_id)
+        except StorageUnavailableError as error:
+            await asyncio.sleep(error.retry_s)
+        else:
+            return
+
+
+async def purge_orphans(runtime: Runtime) -> None:
+    """Delete the messages of channels that SQL does not have: what a crash left of a purge."""
+    await _purge_all(runtime, await unknown_channels(runtime, await runtime.log.channels()))
+
+
+async def finish_purges(runtime: Runtime) -> None:
+    """Return once no deleted channel has messages or a purge, so that its ID can be used again."""
+    await runtime.tasks.wait(PURGE_TASK)
+    await purge_orphans(runtime)
+
+
+async def unknown_channels(runtime: Runtime, channel_ids: Sequence[int]) -> list[int]:
+    """Return those of these channels that SQL does not have."""
+    found: list[int] = []
+    for start in range(0, len(channel_ids), BATCH_SIZE):
+        batch = channel_ids[start : start + BATCH_SIZE]
+        existing = await runtime.metadata.existing_channels(batch)
+        found += [each for each in batch if each not in existing]
+    return found
+
+
+async def redact(redaction: Awaitable[None]) -> None:
+    """Await a redaction of the directory. Like `Runtime.write`, raise a 503 if the disk is full."""
+    try:
+        await redaction
+    except StorageFullError as error:
+        raise error.to_api_error() from error
+
+
+async def trim_journal(runtime: Runtime) -> int:
+    """Delete rows of the journal that every consumer has read long ago; return their number."""
+    cursors = [await runtime.metadata.cursor(consumer) for consumer in CONSUMERS]
+    return await runtime.log.trim(min(cursors) - RETAINED_JOURNAL_ROWS)
+
+
+async def check_stores(runtime: Runtime, *, files: bool = True) -> list[str]:
+    """Return a sentence for each fault in the stored data; none if all is well.
+
+    Without `files`, people's files are not read.
+    """
+    parts = [runtime.metadata.check, partial(runtime.log.check, decode_record)]
+    if files:
+        parts.append(partial(_check_files, runtime))
+    parts.append(partial(_check_consumers, runtime))
+    if runtime.search.index is not None:
+        parts.append(runtime.search.index.check)
+    problems: list[str] = []
+    for part in parts:
+        try:
+            problems += await part()
+        except StorageOpenError as error:  # A damaged store must not hide what is wrong elsewhere.
+            problems.append(str(error))
+    return problems
+
+
+async def _check_files(runtime: Runtime) -> list[str]:
+    """Name the files that are gone or damaged."""
+    await runtime.blobs.verify_all()
+    lost: list[bytes] = []
+    after = b""
+    while referenced := await runtime.metadata.referenced_blobs(after, 500):
+        after = referenced[-1]
+        lost += [each for each in referenced if await runtime.blobs.size(each) is None]
+    damaged = [each for each in runtime.blobs.damaged() if each not in lost]
+    return [
+        *(f"File {each.hex()} is gone, and something refers to it." for each in lost),
+        *(f"File {each.hex()} is damaged: its bytes do not match its name." for each in damaged),
+    ]
+
+
+async def _check_consumers(runtime: Runtime) -> list[str]:
+    """Name the consumers whose place in the journal is gone."""
+    problems: list[str] = []
+    for consumer in CONSUMERS:
+        cursor = await runtime.metadata.cursor(consumer)
+        rows = await runtime.log.journal(cursor - 1, 1) if cursor else []
+        if cursor and (not rows or rows[0].n != cursor):
+            problems.append(f"consumer {consumer} is at row {cursor}, which the journal lacks")
+    return problems

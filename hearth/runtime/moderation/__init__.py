@@ -1,0 +1,1 @@
+"""Moderation rules that apply to every operation and commit."""

@@ -1,0 +1,119 @@
+"""Adds the consequences to each commit that ends a membership or bans a user.
+
+`GuildScope.commit` calls this, so leaving, kicks, bans, prunes and undos all have them.
+"""
+
+from collections.abc import Sequence, Set
+
+from msgspec import Struct
+from msgspec.structs import replace
+
+from hearth.core.commits import Entity
+from hearth.core.events.base import Event
+from hearth.core.guilds.audit_log import AuditAction, AuditEntry
+from hearth.core.guilds.bans import Ban
+from hearth.core.guilds.channels import Channel
+from hearth.core.guilds.events import ChannelUpdate, GuildMemberUpdate
+from hearth.core.guilds.member_overwrites import without_access
+from hearth.core.guilds.members import Departure, Hold, Member
+from hearth.core.guilds.models import Snapshot
+from hearth.core.oauth.events import GuildIntegrationsUpdate
+from hearth.runtime.runtime import Runtime
+
+
+class OffboardingChanges(Struct):
+    """The additions to a commit. They come last, so they replace its versions of an object."""
+
+    save: list[Entity] = []
+    store_only: list[Entity] = []
+    events: list[Event] = []
+
+    def set_paused(self, bots: Sequence[Member], *, paused: bool) -> None:
+        """Pause or resume bots."""
+        for bot in bots:
+            if bool(bot.holds & Hold.OWNER_EXPELLED) != paused:
+                after = replace(bot, holds=bot.holds ^ Hold.OWNER_EXPELLED)
+                self.save.append(after)
+                self.events += [GuildMemberUpdate(after), GuildIntegrationsUpdate()]
+
+
+async def offboard(
+    runtime: Runtime,
+    before: Snapshot,
+    entries: Sequence[AuditEntry],
+    save: Sequence[Entity],
+    delete: Sequence[Entity],
+) -> OffboardingChanges:
+    """End the personal access of those who go, remember their sanctions, and pause their bots."""
+    result = OffboardingChanges()
+    leaving = {entity.user_id: entity for entity in delete if isinstance(entity, Member)}
+    banned = {entity.user_id for entity in save if isinstance(entity, Ban)}
+    removed = banned | leaving.keys()
+    if not removed:
+        return result
+    guild_id = before.required_guild.id
+    kicked = {e.target_id or 0 for e in entries if e.action_type == AuditAction.MEMBER_KICK}
+    expelled = banned | kicked
+
+    channels = before.channels | {
+        entity.id: entity for entity in save if isinstance(entity, Channel)
+    }
+    for channel in without_access(channels.values(), removed):
+        if not any(isinstance(entity, Channel) and entity.id == channel.id for entity in delete):
+            result.save.append(channel)
+            result.events.append(ChannelUpdate(channel))
+
+    earlier = {
+        row.user_id: row for row in await runtime.metadata.list_departures(guild_id, removed)
+    }
+    for user_id in removed:
+        row = earlier.get(user_id) or Departure(guild_id=guild_id, user_id=user_id)
+        if member := leaving.get(user_id):
+            row = replace(
+                row,
+                # A kick or ban is the decision that the queue waits for.
+                queued=bool(member.holds & Hold.QUEUE) and user_id not in expelled,
+                mute=member.mute,
+                deaf=member.deaf,
+                timeout_until_ms=member.communication_disabled_until_ms,
+            )
+        result.store_only.append(replace(row, expelled=row.expelled or user_id in expelled))
+
+    bots = [
+        bot
+        for owner_id, bot in await _owned_bots(runtime, before, save, expelled)
+        if bot.user_id not in removed
+        and (owner_id in banned or not before.has_independent_sponsor(bot.user_id, owner_id))
+    ]
+    result.set_paused(bots, paused=True)
+    return result
+
+
+async def pardon(
+    runtime: Runtime, before: Snapshot, save: Sequence[Entity], user_ids: Set[int]
+) -> OffboardingChanges:
+    """Resume what these users set up, because their kick or ban is undone."""
+    result = OffboardingChanges()
+    if user_ids:
+        rows = await runtime.metadata.list_departures(before.required_guild.id, user_ids)
+        result.store_only += [replace(row, expelled=False) for row in rows if row.expelled]
+        bots = await _owned_bots(runtime, before, save, user_ids)
+        result.set_paused([bot for _, bot in bots], paused=False)
+    return result
+
+
+async def _owned_bots(
+    runtime: Runtime, before: Snapshot, save: Sequence[Entity], owner_ids: Set[int]
+) -> list[tuple[int, Member]]:
+    """Return the members that these people own, as the commit leaves them, each with its owner."""
+    if not owner_ids:
+        return []
+    guild = before.required_guild
+    saved = {entity.user_id: entity for entity in save if isinstance(entity, Member)}
+    return [
+        (app.owner_id, saved.get(app.bot_id, bot))
+        for app in await runtime.metadata.list_guild_applications(guild.id)
+        if app.owner_id in owner_ids
+        and app.bot_id != guild.owner_id
+        and (bot := before.members.get(app.bot_id))
+    ]

@@ -1,0 +1,73 @@
+"""Pauses the invites, webhooks, templates and applications of sanctioned people.
+
+The state is computed at each use, so lifting or undoing a sanction needs no cleanup.
+"""
+
+from hearth.core.guilds.invites import Invite
+from hearth.core.guilds.members import Hold
+from hearth.core.guilds.models import Snapshot
+from hearth.core.permissions import P, is_read_only, resolve_permissions
+from hearth.core.users.models import Application
+from hearth.core.webhooks.models import Webhook
+from hearth.runtime.runtime import Runtime
+
+
+async def is_paused(
+    runtime: Runtime, snapshot: Snapshot, creator_id: int | None, needs: int, channel_id: int = 0
+) -> bool:
+    """Return whether something that a user created with the permission `needs` is paused.
+
+    After a kick or ban, it resumes once its creator is back and has that permission again.
+    Leaving in good standing pauses nothing.
+    """
+    if not creator_id:
+        return False
+    if await runtime.sanctions.is_suspended(creator_id) or await is_silenced(
+        runtime, snapshot, creator_id
+    ):
+        return True
+    if member := snapshot.members.get(creator_id):
+        if member.holds & Hold.OWNER_EXPELLED:
+            return True
+        if (
+            resolve_permissions(
+                snapshot, member, snapshot.channels.get(channel_id), runtime.wall_ms()
+            )
+            & needs
+        ):
+            return False
+    departure = await runtime.sanctions.departure(snapshot.required_guild.id, creator_id)
+    return departure is not None and departure.expelled
+
+
+async def is_silenced(runtime: Runtime, snapshot: Snapshot, user_id: int) -> bool:
+    """Return whether a timeout or hold applies to a user, or would if they joined again."""
+    now = runtime.wall_ms()
+    if member := snapshot.members.get(user_id):
+        return is_read_only(snapshot, member, now)
+    departure = await runtime.sanctions.departure(snapshot.required_guild.id, user_id)
+    return departure is not None and (departure.queued or (departure.timeout_until_ms or 0) > now)
+
+
+async def is_invite_paused(runtime: Runtime, snapshot: Snapshot, invite: Invite) -> bool:
+    """Return whether an invite lets nobody in because of a sanction."""
+    needs = P.CREATE_INSTANT_INVITE
+    return await is_paused(runtime, snapshot, invite.inviter_id, needs, invite.channel_id)
+
+
+async def is_webhook_paused(runtime: Runtime, snapshot: Snapshot, webhook: Webhook) -> bool:
+    """Return whether a webhook cannot post because of a sanction."""
+    if webhook.application_id and await runtime.sanctions.is_suspended(webhook.application_id):
+        return True
+    return await is_paused(
+        runtime, snapshot, webhook.user_id, P.MANAGE_WEBHOOKS, webhook.channel_id
+    )
+
+
+async def is_application_paused(runtime: Runtime, snapshot: Snapshot, app: Application) -> bool:
+    """Return whether an application gets no interactions here. Bots that are members get a hold."""
+    if await runtime.sanctions.is_suspended(app.bot_id):
+        return True
+    if app.bot_id in snapshot.members or snapshot.has_independent_sponsor(app.bot_id, app.owner_id):
+        return False
+    return await is_paused(runtime, snapshot, app.owner_id, P.MANAGE_GUILD)

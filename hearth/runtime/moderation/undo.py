@@ -1,0 +1,153 @@
+"""Records the commits of moderators with everything that an undo needs.
+
+`GuildScope.commit` calls this for each commit with an audit entry, so no operation can forget it.
+"""
+
+from collections import defaultdict
+from collections.abc import Sequence
+
+from msgspec.structs import replace
+
+from hearth.core.commits import Entity
+from hearth.core.guilds.audit_log import AuditEntry
+from hearth.core.guilds.bans import Ban
+from hearth.core.guilds.channels import Channel
+from hearth.core.guilds.member_overwrites import revocations
+from hearth.core.guilds.members import Member
+from hearth.core.guilds.models import Guild, Snapshot
+from hearth.core.guilds.roles import Role
+from hearth.core.moderation.undo.effects import EntityChange, UndoableEntity, compute_effects
+from hearth.core.moderation.undo.models import (
+    DeletedChannel,
+    Effect,
+    MembersRemoved,
+    ModeratorAction,
+    RetainedBlob,
+    RetainedMember,
+)
+from hearth.runtime.runtime import Runtime
+
+PER_USER_ACTIONS = frozenset({20, 22, 23, 24, 25})
+"""Types of audit entries that make one action for each user: kick, ban, unban, change, roles."""
+
+PER_COMMIT_ACTIONS = frozenset({10, 11, 12, 13, 14, 15, 21, 30, 31, 32, 112})
+"""Types whose commit is one action: channels, overwrites, prune, roles, a deleted thread."""
+
+
+async def record_commit(
+    runtime: Runtime,
+    before: Snapshot,
+    entries: Sequence[AuditEntry],
+    save: Sequence[Entity],
+    delete: Sequence[Entity],
+) -> list[Entity]:
+    """Return the rows that make a commit undoable. An action has the ID of its first entry."""
+    entries = [
+        entry for entry in entries if entry.action_type in PER_USER_ACTIONS | PER_COMMIT_ACTIONS
+    ]
+    if not entries:
+        return []
+    pairs: list[EntityChange] = [
+        (_current_state(before, each), each) for each in save if isinstance(each, UndoableEntity)
+    ]
+    pairs += [(each, None) for each in delete if isinstance(each, UndoableEntity)]
+    if entries[0].action_type in PER_COMMIT_ACTIONS:
+        if any(_is_bot_role(pair) for pair in pairs):
+            return []  # A bot came or left, which only its owner can repeat.
+        return await record_action(runtime, _action_from_entry(entries[0]), pairs)
+    by_user: defaultdict[int, list[EntityChange]] = defaultdict(list)
+    for pair in pairs:
+        if isinstance(entity := pair[0] or pair[1], Member | Ban):
+            by_user[entity.user_id].append(pair)
+    rows: list[Entity] = []
+    for entry in entries:
+        own_profile = entry.action_type == 24 and entry.target_id == entry.user_id
+        if entry.action_type in PER_USER_ACTIONS and not own_profile:
+            rows += await record_action(
+                runtime, _action_from_entry(entry), by_user.pop(entry.target_id or 0, ())
+            )
+    return rows
+
+
+async def record_action(
+    runtime: Runtime, action: ModeratorAction, pairs: Sequence[EntityChange]
+) -> list[Entity]:
+    """Return an action with the effects of `pairs`, and what is kept for it; or nothing."""
+    effects = tuple(
+        [await _with_lost_access(runtime, action, each) for each in compute_effects(pairs)]
+    )
+    if not effects:
+        return []
+    rows: list[Entity] = [replace(action, effects=effects)]
+    paths: list[str] = []
+    for pair in pairs:
+        match pair:
+            case Channel() as channel, None:
+                rows.append(DeletedChannel(channel_id=channel.id, action_id=action.id))
+            case Member() as member, None if not runtime.user(member.user_id).bot:
+                guild_id, user_id = member.guild_id, member.user_id
+                rows.append(
+                    RetainedMember(
+                        action_id=action.id, guild_id=guild_id, user_id=user_id, member=member
+                    )
+                )
+                hashes = {"avatars": member.avatar, "banners": member.banner}
+                paths += [
+                    f"guilds/{guild_id}/users/{user_id}/{kind}" for kind in hashes if hashes[kind]
+                ]
+            case Role() as role, after if role.icon and role.icon != getattr(after, "icon", None):
+                paths.append(icon_path(role.id))
+            case _:
+                pass
+    assets = filter(None, [await runtime.metadata.asset(path) for path in paths])
+    return rows + [
+        RetainedBlob(action_id=action.id, name=a.path, blob=a.blob, user_id=a.user_id, asset=a)
+        for a in assets
+    ]
+
+
+async def _with_lost_access(runtime: Runtime, action: ModeratorAction, effect: Effect) -> Effect:
+    """Add the threads, also archived ones, and the personal access that removed members lose."""
+    if not isinstance(effect, MembersRemoved):
+        return effect
+    joined = await runtime.metadata.threads_joined_by(action.guild_id, effect.user_ids)
+    snapshot = (await runtime.load_aggregate(action.guild_id)).snapshot
+    lost = revocations(snapshot.channels.values() if snapshot else (), {*effect.user_ids})
+    return replace(effect, threads=tuple(joined), overwrites=tuple(lost))
+
+
+def icon_path(role_id: int) -> str:
+    """Return the path of the `Asset` of a role's icon."""
+    return f"role-icons/{role_id}"
+
+
+def _action_from_entry(entry: AuditEntry) -> ModeratorAction:
+    return ModeratorAction(
+        id=entry.id,
+        guild_id=entry.guild_id,
+        user_id=entry.user_id,
+        action_type=entry.action_type,
+        target_id=entry.target_id,
+        reason=entry.reason,
+    )
+
+
+def _current_state(snapshot: Snapshot, part: UndoableEntity) -> UndoableEntity | None:
+    """Return the state of an object before it is saved. A saved ban is always new."""
+    match part:
+        case Guild():
+            return snapshot.guild
+        case Channel():
+            return snapshot.channels.get(part.id)
+        case Role():
+            return snapshot.roles.get(part.id)
+        case Member():
+            return snapshot.members.get(part.user_id)
+        case Ban():
+            return None
+
+
+def _is_bot_role(pair: EntityChange) -> bool:
+    """Return whether the role of a bot is created or deleted."""
+    entity = pair[0] or pair[1]
+    return None in pair and isinstance(entity, Role) and entity.managed

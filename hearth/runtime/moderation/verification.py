@@ -1,0 +1,46 @@
+"""Decides whether a member meets a guild's verification level."""
+
+from hearth.core.community.models import ONBOARDING_FEATURE
+from hearth.core.community.verification_levels import (
+    HIGH,
+    MEDIUM,
+    MIN_ACCOUNT_AGE_MS,
+    MIN_MEMBERSHIP_MS,
+    VerificationRequirement,
+)
+from hearth.core.guilds.members import BYPASSES_VERIFICATION, Member
+from hearth.core.guilds.models import Snapshot
+from hearth.core.ids import created_ms
+from hearth.core.permissions import P, resolve_permissions
+from hearth.runtime.runtime import Runtime
+
+
+async def unmet_requirement(
+    runtime: Runtime, snapshot: Snapshot, member: Member
+) -> VerificationRequirement | None:
+    """Return what a member lacks for the guild's level, or None.
+
+    Checks that nobody could pass are skipped: a phone number, and email on a server without it.
+    """
+    level = snapshot.required_guild.verification_level
+    if not level or await _is_exempt(runtime, snapshot, member):
+        return None
+    if runtime.email.is_enabled and not await runtime.sanctions.has_verified_email(member.user_id):
+        return VerificationRequirement("email")
+    now = runtime.wall_ms()
+    if level >= HIGH and (wait_ms := member.joined_at_ms + MIN_MEMBERSHIP_MS - now) > 0:
+        return VerificationRequirement("membership", wait_ms / 1000)
+    if level >= MEDIUM and (wait_ms := created_ms(member.user_id) + MIN_ACCOUNT_AGE_MS - now) > 0:
+        return VerificationRequirement("account_age", wait_ms / 1000)
+    return None
+
+
+async def _is_exempt(runtime: Runtime, snapshot: Snapshot, member: Member) -> bool:
+    if member.flags & BYPASSES_VERIFICATION or runtime.user(member.user_id).bot:
+        return True
+    guild, roles = snapshot.required_guild, {*member.roles}
+    if roles and ONBOARDING_FEATURE in guild.features:
+        roles -= await runtime.sanctions.onboarding_roles(guild.id)  # Anybody can pick these.
+    return bool(
+        roles or resolve_permissions(snapshot, member, None, runtime.wall_ms()) & P.ADMINISTRATOR
+    )

@@ -1,0 +1,96 @@
+"""Counts calls against rate limits."""
+
+from hearth.core.errors import rate_limited
+from hearth.core.operations import BearerGrant, Principal
+from hearth.core.rate_limits import Rate, RateLimitBucket, RateLimitStatus
+from hearth.runtime.aggregate import Aggregate
+from hearth.runtime.runtime import Runtime
+
+PERSISTENT_WINDOW_S = 300.0
+"""Windows of at least this many seconds are lasting counters, which can survive a restart."""
+
+
+def count_call(
+    runtime: Runtime,
+    aggregate: Aggregate,
+    bucket_name: str,
+    rate: Rate,
+    caller: Principal,
+    major: int | str,
+) -> RateLimitStatus | None:
+    """Count a call and return what is left; raise a 429 with the same `RateLimitStatus` if nothing
+    is.
+
+    `major` is the channel or aggregate that the limit belongs to. Unknown callers are counted by
+    their address, which is their `major`. The operator and the server itself have no limits.
+    """
+    if caller.kind not in ("user", "bot", "webhook") and not (caller.kind == "anonymous" and major):
+        return None
+    max_calls = max(1, int(rate.limit * runtime.settings.scale))
+    now = runtime.clock.now()
+    key = _key(bucket_name, caller, major)
+    if rate.per < PERSISTENT_WINDOW_S:
+        buckets = aggregate.call_state.buckets
+        bucket = buckets.get(key)
+        if bucket is None:
+            bucket = buckets[key] = RateLimitBucket()
+        allowed = bucket.count(max_calls, rate.per, now)
+        used, resets_at = bucket.used, bucket.resets_at
+    else:
+        allowed = not runtime.counters.calls.use(key, 1, max_calls, now, rate.per)
+        used, resets_at, _ = runtime.counters.calls.rows[key]
+        used = min(used, max_calls)  # An earlier process can have had a higher limit.
+    reset_after = resets_at - now
+    limit = RateLimitStatus(bucket_name, max_calls, max_calls - used, reset_after)
+    if not allowed:
+        exc = rate_limited(max(round(reset_after, 3), 0.001))
+        exc.rate_limit = limit
+        raise exc
+    return limit
+
+
+def refund_call(runtime: Runtime, bucket_name: str, caller: Principal, major: int | str) -> None:
+    """Take a call back from a limit that lasts `PERSISTENT_WINDOW_S` or longer."""
+    runtime.counters.calls.refund(_key(bucket_name, caller, major))
+
+
+def _key(bucket_name: str, caller: Principal, major: int | str) -> tuple[str, int | str, int]:
+    return (
+        bucket_name,
+        major,
+        caller.user_id if caller.bearer is None else _bearer_key(caller, caller.bearer),
+    )
+
+
+def _bearer_key(caller: Principal, bearer: BearerGrant) -> int:
+    """Return the key of an application's calls for a person. They leave the person's own limits."""
+    return caller.user_id ^ bearer.application_id
+
+
+GLOBAL_REQUESTS_PER_S = 50
+
+
+class GlobalRateLimiter:
+    """The rate limit of each user over all operations of the HTTP API."""
+
+    def __init__(self, runtime: Runtime) -> None:
+        self._runtime = runtime
+        self._buckets: dict[int, RateLimitBucket] = {}
+
+    def count(self, caller: Principal) -> None:
+        """Count a request; raise a 429 if the user had too many within the second."""
+        key = caller.user_id if caller.bearer is None else _bearer_key(caller, caller.bearer)
+        bucket = self._buckets.get(key)
+        if bucket is None:
+            if len(self._buckets) > 50_000:
+                self._buckets.clear()
+            bucket = self._buckets[key] = RateLimitBucket()
+        now = self._runtime.clock.now()
+        if not bucket.count(
+            max(1, int(GLOBAL_REQUESTS_PER_S * self._runtime.settings.scale)), 1.0, now
+        ):
+            raise rate_limited(
+                max(round(bucket.resets_at - now, 3), 0.001),
+                is_global=True,
+                headers={"X-RateLimit-Global": "true"},
+            )

@@ -1,0 +1,42 @@
+"""Keeps a refused call from leaving half of its work behind.
+
+SQL and the message log share no transaction. So a step before the deciding write registers its
+reversal in `RollbackStack`, and a step after it runs under `best_effort`.
+"""
+
+import logging
+from collections.abc import Awaitable, Callable, Generator
+from contextlib import contextmanager
+from inspect import isawaitable
+
+from hearth.core.errors import ApiError
+from hearth.core.ports.errors import failure_reason
+
+logger = logging.getLogger(__name__)
+
+
+class RollbackStack(list[Callable[[], Awaitable[None] | None]]):
+    """Reversals that the dispatcher runs if the call is refused.
+
+    Clear them once the change is stored.
+    """
+
+    __slots__ = ()
+
+    async def run(self) -> None:
+        """Reverse the steps, last first."""
+        while self:
+            with best_effort("rollback"):
+                if isawaitable(result := self.pop()()):
+                    await result
+
+
+@contextmanager
+def best_effort(step: str) -> Generator[None]:
+    """Log a storage failure instead of raising it, because the call's outcome is already final."""
+    try:
+        yield
+    except ApiError as exc:
+        if exc.error.status < 500:
+            raise
+        logger.warning("%s skipped reason=%s", step, failure_reason(exc))

@@ -1,0 +1,207 @@
+"""Calls from one process to the owner of an aggregate in another process, as bytes.
+
+The caller uses `encode_call`, the owner `handle_call`, and the caller `decode_result`. The
+placement provides the transport.
+"""
+
+from collections.abc import Callable, Iterator, Sequence
+from functools import cache
+from typing import Any, TypeVar, cast
+
+import msgspec
+from msgspec import Raw, Struct
+from msgspec.structs import force_setattr
+
+from hearth.core import errors
+from hearth.core.errors import ApiError
+from hearth.core.guilds.members import Member
+from hearth.core.guilds.models import Snapshot
+from hearth.core.messages.files.attachments import Upload
+from hearth.core.operations import (
+    OPERATIONS,
+    UNSUPPORTED,
+    FileDownload,
+    OperationResult,
+    PngImage,
+    Principal,
+)
+from hearth.core.rate_limits import RateLimitStatus
+from hearth.core.users.models import User
+from hearth.core.users.presence import SharedPresence, intern_presence
+from hearth.runtime.dispatch import charge_rate_limit, dispatch
+from hearth.runtime.runtime import Runtime
+
+S = TypeVar("S", bound=Struct)
+
+
+class RpcRequest(Struct, array_like=True):
+    """A call on its way. `body` and `query` are packed forms."""
+
+    name: str
+    who: Principal
+    params: dict[str, int | str]
+    body: bytes | None
+    query: bytes | None
+    reason: str | None
+    uploads: list[Upload] = []
+    only_count: bool = False
+    """Whether the caller runs or has refused the call, which only counts against its limit."""
+
+
+class _RpcResponse(Struct, array_like=True):
+    """A reply. `value` is JSON; `refused` is the name of the error, more fields, and headers."""
+
+    value: bytes | None
+    limit: RateLimitStatus | None
+    refused: tuple[str, dict[str, Any], dict[str, str]] | None
+    created: bool = False
+    missing: int = 0
+
+
+_encode = msgspec.msgpack.encode
+_decode_request = msgspec.msgpack.Decoder(RpcRequest).decode
+_decode_response = msgspec.msgpack.Decoder(_RpcResponse).decode
+_ERROR_NAMES = {id(row): name for name, row in errors.ERRORS.items()}
+
+
+def encode_call(
+    name: str,
+    caller: Principal,
+    params: dict[str, int | str],
+    body: Struct | None,
+    query: Struct | None,
+    reason: str | None,
+    uploads: Sequence[Upload] = (),
+) -> bytes:
+    """Return a decoded call as bytes."""
+    packed = [None if part is None else _encode(part) for part in (body, query)]
+    return _encode(RpcRequest(name, caller, params, packed[0], packed[1], reason, [*uploads]))
+
+
+def encode_count(name: str, caller: Principal, params: dict[str, int | str]) -> bytes:
+    """Return a call that only counts against its rate limit as bytes."""
+    return _encode(RpcRequest(name, caller, params, None, None, None, only_count=True))
+
+
+async def handle_call(
+    runtime: Runtime,
+    frame: bytes,
+    before_call: Callable[[RpcRequest, Struct | None], None] = lambda request, body: None,
+) -> bytes:
+    """Run a packed call in the process that owns the aggregate; return the packed reply or refusal.
+
+    `before_call` gets the decoded body before the operation, and can refuse the call.
+    """
+    request = _decode_request(frame)
+    operation = OPERATIONS.get(request.name) or UNSUPPORTED.get(request.name)
+    if operation is None:  # The caller has a newer version, and this process is updated later.
+        return _encode(_RpcResponse(None, None, (_ERROR_NAMES[id(errors.SHUTTING_DOWN)], {}, {})))
+    body = _decode_form(request.body, operation.body)
+    query = _decode_form(request.query, operation.query)
+    try:
+        before_call(request, body)
+        if request.only_count:
+            result = OperationResult(
+                None, await charge_rate_limit(runtime, operation, request.who, request.params)
+            )
+        else:
+            result = await dispatch(
+                runtime,
+                operation,
+                request.who,
+                request.params,
+                body,
+                query,
+                request.reason,
+                request.uploads,
+            )
+    except ApiError as exc:
+        row = _ERROR_NAMES[id(exc.error)], dict(exc.extra), dict(exc.headers)
+        return _encode(_RpcResponse(None, exc.rate_limit, row, missing=exc.missing_permissions))
+    return _encode(
+        _RpcResponse(msgspec.json.encode(result.value), result.limit, None, result.created)
+    )
+
+
+def _decode_form(raw: bytes | None, form: type[Struct] | None) -> Struct | None:
+    return None if raw is None or form is None else _decoder(form)(raw)
+
+
+@cache
+def _decoder(form: type[Struct]) -> Callable[[bytes | Raw], Struct]:
+    return msgspec.msgpack.Decoder(form).decode
+
+
+def decode_result(name: str, frame: bytes) -> OperationResult:
+    """Return the reply to a packed call, or raise the refusal that the owner sent.
+
+    The value of an operation with a path stays JSON (`Raw`), because the HTTP door sends it on. For
+    commands, the value is decoded.
+    """
+    response = _decode_response(frame)
+    if response.refused is not None:
+        row, extra, headers = response.refused
+        exc = ApiError(errors.ERRORS[row], extra, headers)
+        exc.rate_limit, exc.missing_permissions = response.limit, response.missing
+        raise exc
+    operation = OPERATIONS.get(name) or UNSUPPORTED[name]
+    value: Any = msgspec.Raw(response.value or b"null")
+    if value == msgspec.Raw(b"null"):
+        value = None
+    elif not operation.path or operation.returns in (FileDownload, PngImage, str):
+        value = msgspec.json.decode(value, type=operation.returns)
+    return OperationResult(value, response.limit, response.created)
+
+
+def encode_snapshot(snapshot: Snapshot | None, version: int) -> bytes:
+    """Return a snapshot with its number as bytes, for a process that starts to follow the
+    aggregate.
+    """
+    if snapshot is None:
+        return _encode(None)
+    known = snapshot.users  # All users of this process.
+    users = {i: known[i] for i in snapshot.members if i in known}
+    # Workers of earlier versions read the user of each presence.
+    presences = {user_id: each.for_user(user_id) for user_id, each in snapshot.presences.items()}
+    portable = msgspec.structs.replace(
+        snapshot, users=users, presences=presences, joined=None, n=version
+    )
+    return _encode(portable)
+
+
+_decode_parts = msgspec.msgpack.Decoder(dict[str, Raw] | None).decode
+_decode_table = msgspec.msgpack.Decoder(dict[int, Raw]).decode
+
+
+def decode_snapshot(frame: bytes) -> Snapshot | None:
+    """Return the snapshot that `encode_snapshot` turned into bytes.
+
+    The large tables are decoded row by row, so that equal IDs, names and roles become one object at
+    once. Duplicates would take 300 bytes for each member, and leave gaps in memory if freed later.
+    """
+    parts = _decode_parts(frame)
+    if parts is None:
+        return None
+    small = _encode({**parts, "members": {}, "users": {}, "presences": {}})
+    snapshot = cast(Snapshot, _decoder(Snapshot)(small))
+    members, values = snapshot.members, dict[object, object]()
+    # The structs are frozen, but nobody else has them yet.
+    for _, member in _rows(parts["members"], Member):
+        force_setattr(member, "guild_id", values.setdefault(member.guild_id, member.guild_id))
+        if member.roles:
+            force_setattr(member, "roles", values.setdefault(member.roles, member.roles))
+        members[member.user_id] = member
+    for id, user in _rows(parts["users"], User):
+        if id in members:
+            force_setattr(user, "id", members[id].user_id)
+        if user.skeleton == user.username:
+            force_setattr(user, "skeleton", user.username)
+        snapshot.users[user.id] = user
+    for id, presence in _rows(parts["presences"], SharedPresence):
+        snapshot.presences[members[id].user_id if id in members else id] = intern_presence(presence)
+    return snapshot
+
+
+def _rows(table: Raw, form: type[S]) -> Iterator[tuple[int, S]]:
+    decode = _decoder(form)
+    return ((id, cast(S, decode(row))) for id, row in _decode_table(table).items())

@@ -1,0 +1,545 @@
+"""Scopes: the aggregate and the caller of a call, and what the caller may do there."""
+
+from collections.abc import Mapping, Sequence
+from functools import partial
+from typing import ClassVar
+
+import msgspec
+
+from hearth.core.commits import Entity
+from hearth.core.errors import (
+    BOTS_ONLY,
+    MFA_NEEDED,
+    MISSING_ACCESS,
+    MISSING_PERMISSIONS,
+    NOT_IN_DM,
+    THREAD_ARCHIVED,
+    UNAUTHORIZED,
+    UNKNOWN_CHANNEL,
+    UNKNOWN_GUILD,
+    UNKNOWN_MEMBER,
+    UNKNOWN_USER,
+    USERS_ONLY,
+    WRONG_CHANNEL_TYPE,
+    ApiError,
+    ErrorSpec,
+    missing_permissions,
+)
+from hearth.core.events.base import Event
+from hearth.core.guilds.audit_log import AuditAction, AuditEntry
+from hearth.core.guilds.audit_log_access import with_entry_channel
+from hearth.core.guilds.channels import Channel
+from hearth.core.guilds.events import AuditLogEntryCreate
+from hearth.core.guilds.members import Member
+from hearth.core.guilds.models import Guild, Snapshot
+from hearth.core.guilds.roles import Role
+from hearth.core.messages.files.attachments import Upload
+from hearth.core.moderation.automod.rules import Violation
+from hearth.core.operations import Principal
+from hearth.core.patch import FieldChange
+from hearth.core.permissions import (
+    ALL_PERMISSIONS,
+    MFA_PERMISSIONS,
+    P,
+    has_message_access,
+    is_read_only,
+    read_only_reason,
+    resolve_permissions,
+)
+from hearth.core.rate_limits import Rate
+from hearth.core.threads.models import Thread
+from hearth.runtime.aggregate import Aggregate
+from hearth.runtime.moderation.offboarding import offboard
+from hearth.runtime.moderation.undo import record_commit
+from hearth.runtime.rate_limits import PERSISTENT_WINDOW_S, count_call, refund_call
+from hearth.runtime.rollback import RollbackStack
+from hearth.runtime.runtime import Runtime
+
+Params = Mapping[str, int | str]
+
+
+class AuditDraft(msgspec.Struct, frozen=True, gc=False):
+    """An audit log entry of a commit. The reason comes from the request."""
+
+    action: AuditAction
+    target_id: int | None
+    changes: Sequence[FieldChange] = ()
+    options: Mapping[str, str] | None = None
+    channel: Channel | None = None
+    """The channel or thread that the entry is about, unless the snapshot tells."""
+    id: int = 0
+    """The ID of the entry and of its `ModeratorAction`, if the caller must know it beforehand."""
+
+
+class Scope:
+    """The base of all scopes: runtime, aggregate, caller and the parameters of the path."""
+
+    __slots__ = (
+        "aggregate",
+        "automod_matches",
+        "caller",
+        "params",
+        "reason",
+        "rollback",
+        "runtime",
+        "uploads",
+        "version",
+    )
+
+    def __init__(
+        self, runtime: Runtime, aggregate: Aggregate, caller: Principal, params: Params
+    ) -> None:
+        self.runtime = runtime
+        self.aggregate = aggregate
+        self.version = aggregate.version
+        """Number of the aggregate's last commit when the caller was checked."""
+        self.caller = caller
+        self.params = params
+        self.reason: str | None = None
+        """Reason for the audit log, from the request."""
+        self.uploads: Sequence[Upload] = ()
+        """Files that came with the request."""
+        self.automod_matches: Sequence[Violation] = ()
+        """The catches of automod in a message that is not stored yet."""
+        self.rollback = RollbackStack()
+
+    has_snapshot: ClassVar[bool] = False
+    """Whether the aggregate is a guild or a private channel, and has a snapshot."""
+
+    token_in_path: ClassVar[bool] = False
+    """Whether a token in the path identifies the caller, who then arrives as anonymous."""
+
+    @classmethod
+    async def locate(cls, runtime: Runtime, caller: Principal, params: Params) -> int:
+        """Return the key of the aggregate that a call belongs to; raise `ApiError` if there is
+        none.
+        """
+        raise NotImplementedError
+
+    @classmethod
+    def rate_limit_principal(
+        cls, aggregate: Aggregate, caller: Principal, params: Params
+    ) -> Principal:
+        """Return the caller whose rate limit a call with a token in its path counts against."""
+        return caller
+
+    @classmethod
+    def uploader_id(cls, caller: Principal, params: Params) -> int:
+        """Return the user or webhook whose limit the files of a call count against."""
+        return int(params.get("webhook_id", caller.user_id))
+
+    @classmethod
+    def target_channel_id(cls, params: Params) -> int:
+        """Return the channel of a call, or 0. If it is an archived thread, the dispatcher loads
+        it.
+        """
+        return int(params.get("channel_id", 0))
+
+    def authorize(self) -> None:
+        """Check that the caller has access, and load what the scope holds."""
+
+    def require(self, needs: int) -> None:
+        """Raise 50013 unless the caller has all permissions in `needs`."""
+        if needs:
+            raise ApiError(MISSING_PERMISSIONS)
+
+    def rate_limit(self, bucket: str, rate: Rate) -> None:
+        """Count this call against a second rate limit, beside the operation's own.
+
+        A refused call does not count against a long limit, such as that on name changes.
+        """
+        count_call(self.runtime, self.aggregate, bucket, rate, self.caller, self.aggregate.id)
+        if rate.per >= PERSISTENT_WINDOW_S:
+            self.rollback.append(
+                partial(refund_call, self.runtime, bucket, self.caller, self.aggregate.id)
+            )
+
+    def publish(
+        self, events: Sequence[Event], *, save: Sequence[Entity] = (), delete: Sequence[Entity] = ()
+    ) -> None:
+        """Publish something that lives in memory only, such as typing. See `Runtime.publish`."""
+        self.runtime.publish(self.aggregate, save, delete, events)
+
+
+class PublicScope(Scope):
+    """For everybody, with or without a token. It has no aggregate."""
+
+    @classmethod
+    async def locate(cls, runtime: Runtime, caller: Principal, params: Params) -> int:
+        return 0
+
+
+class UserScope(Scope):
+    """For callers with a token. The aggregate is the caller's own."""
+
+    @classmethod
+    async def locate(cls, runtime: Runtime, caller: Principal, params: Params) -> int:
+        return caller.user_id
+
+    def authorize(self) -> None:
+        if self.caller.kind not in ("user", "bot"):
+            raise ApiError(UNAUTHORIZED)
+
+
+class RelationshipScope(Scope):
+    """For a person and their relationship with the user `user_id`.
+
+    The aggregate is that of the lower user ID, so both sides change under one lock.
+    """
+
+    @classmethod
+    async def locate(cls, runtime: Runtime, caller: Principal, params: Params) -> int:
+        user_id = int(params["user_id"])
+        # The ID could be that of a guild, whose aggregate must not be used as that of a user.
+        await runtime.load_users([user_id])
+        if runtime.cached_account(user_id) is None:
+            raise ApiError(UNKNOWN_USER if caller.user_id else UNAUTHORIZED)
+        return min(caller.user_id, user_id)
+
+    def authorize(self) -> None:
+        if self.caller.kind not in ("user", "bot"):
+            raise ApiError(UNAUTHORIZED)
+        if self.caller.kind != "user":
+            raise ApiError(USERS_ONLY)
+
+    async def commit(
+        self,
+        *,
+        save: Sequence[Entity] = (),
+        delete: Sequence[Entity] = (),
+        events: Sequence[Event] = (),
+    ) -> None:
+        """Commit a change and tell both users. See `Runtime.commit`."""
+        await self.runtime.commit(self.aggregate, save, delete, events)
+
+
+class SystemScope(Scope):
+    """For the server itself. It has no aggregate."""
+
+    @classmethod
+    async def locate(cls, runtime: Runtime, caller: Principal, params: Params) -> int:
+        return 0
+
+    def authorize(self) -> None:
+        if self.caller.kind != "system":
+            raise ApiError(UNAUTHORIZED)
+
+
+class SystemUserScope(Scope):
+    """For the server itself. The aggregate is that of the user `user_id`."""
+
+    @classmethod
+    async def locate(cls, runtime: Runtime, caller: Principal, params: Params) -> int:
+        return int(params["user_id"])
+
+    def authorize(self) -> None:
+        if self.caller.kind != "system":
+            raise ApiError(UNAUTHORIZED)
+
+
+class HumanScope(UserScope):
+    """For people, not bots. The aggregate is the caller's own."""
+
+    def authorize(self) -> None:
+        super().authorize()
+        if self.caller.kind != "user":
+            raise ApiError(USERS_ONLY)
+
+
+class BotScope(UserScope):
+    """For bots. The aggregate is the caller's own."""
+
+    def authorize(self) -> None:
+        super().authorize()
+        if self.caller.kind != "bot":
+            raise ApiError(BOTS_ONLY)
+
+
+class GuildScope(Scope):
+    """For members of the guild `guild_id`, and for the server itself."""
+
+    __slots__ = ("_permissions", "member", "snapshot")
+
+    has_snapshot = True
+
+    allows_stranded_bots: ClassVar[bool] = False
+    """Whether a capped bot may call after the person who added it has left."""
+
+    snapshot: Snapshot
+    member: Member | None
+    """The caller; None for the operator and the server, who have all permissions."""
+
+    @classmethod
+    async def locate(cls, runtime: Runtime, caller: Principal, params: Params) -> int:
+        return int(params["guild_id"])
+
+    def authorize(self) -> None:
+        snapshot = self.aggregate.snapshot
+        if self.caller.kind == "anonymous":
+            raise ApiError(UNAUTHORIZED)
+        if snapshot is None or snapshot.guild is None:
+            raise ApiError(UNKNOWN_GUILD)
+        self._bind_member(snapshot, MISSING_ACCESS)
+
+    def _bind_member(self, snapshot: Snapshot, non_member_error: ErrorSpec) -> None:
+        caller = self.caller
+        self.snapshot = snapshot
+        self._permissions = -1
+        if caller.kind == "user" or caller.kind == "bot":
+            self.member = snapshot.members.get(caller.user_id)
+            if self.member is None:
+                raise ApiError(non_member_error)
+            if (
+                caller.kind == "bot"
+                and snapshot.is_stranded(caller.user_id)
+                and not self.allows_stranded_bots
+            ):
+                raise ApiError(MISSING_ACCESS, {"reason": "bot paused"})
+        else:
+            self.member = None
+
+    @property
+    def guild(self) -> Guild:
+        """The guild. Raises 50003 in a private channel."""
+        guild = self.snapshot.guild
+        if guild is None:
+            raise ApiError(NOT_IN_DM)
+        return guild
+
+    @property
+    def permissions(self) -> int:
+        """The caller's permissions here."""
+        if self._permissions < 0:
+            self._permissions = self.permissions_in(None)
+        return self._permissions
+
+    def permissions_in(self, channel: Channel | None) -> int:
+        """Return the caller's permissions in a channel, or in the guild if it is None."""
+        if self.member is None:
+            return ALL_PERMISSIONS
+        return resolve_permissions(self.snapshot, self.member, channel, self.runtime.wall_ms())
+
+    def has_message_access(self, channel: Channel) -> bool:
+        """Return whether the caller has access to the messages of a channel of this guild."""
+        if self.member is None:
+            return True
+        bits = self.permissions_in(channel)
+        return has_message_access(self.snapshot, self.member, channel, bits)
+
+    def can_view(self, channel_id: int | None) -> bool:
+        """Return whether the caller sees a channel of this guild. None stands for the guild."""
+        if channel_id is None:
+            return True
+        channel = self.snapshot.channels.get(channel_id)
+        return channel is not None and bool(self.permissions_in(channel) & P.VIEW_CHANNEL)
+
+    def restrict(self, retained: int) -> None:
+        """Take all permissions but `retained` from the caller, for the rest of this call."""
+        self._permissions = self.permissions & retained
+
+    def has_permission(self, needs: int) -> bool:
+        """Return whether the caller has all permissions in `needs`."""
+        return self.permissions & needs == needs
+
+    def require(self, needs: int) -> None:
+        if self.permissions & needs != needs:
+            raise self._permission_error(needs)
+        self.require_mfa(needs)
+
+    def _permission_error(self, needs: int) -> ApiError:
+        """Return the refusal for missing permissions. It names the caller's timeout or hold."""
+        exc = missing_permissions(needs & ~self.permissions)
+        if self.member and is_read_only(self.snapshot, self.member, self.runtime.wall_ms()):
+            exc.extra = {"reason": read_only_reason(self.member)}
+        return exc
+
+    def require_mfa(self, needs: int) -> None:
+        """Raise 60003 if the guild demands a second factor for `needs` and the person has none."""
+        guild = self.snapshot.guild
+        if (
+            needs & MFA_PERMISSIONS
+            and guild is not None
+            and guild.mfa_level
+            and self.caller.kind == "user"
+            and not self.caller.mfa
+        ):
+            raise ApiError(MFA_NEEDED)
+
+    def get_role(self, role_id: int, error: ErrorSpec) -> Role:
+        """Return a role of this guild, or raise `error`."""
+        role = self.snapshot.roles.get(role_id)
+        if role is None:
+            raise ApiError(error)
+        return role
+
+    def get_member(self, user_id: int) -> Member:
+        """Return a member of this guild, or raise 10007."""
+        member = self.snapshot.members.get(user_id)
+        if member is None:
+            raise ApiError(UNKNOWN_MEMBER)
+        return member
+
+    async def commit(
+        self,
+        *,
+        save: Sequence[Entity] = (),
+        delete: Sequence[Entity] = (),
+        audit: Sequence[AuditDraft] = (),
+        events: Sequence[Event] = (),
+        store_only: Sequence[Entity] = (),
+        hide: Sequence[Entity] = (),
+        recorded: bool = False,
+    ) -> None:
+        """Commit a change with its audit entries, and tell everybody. See `Runtime.commit`.
+
+        The change is recorded for an undo, unless the caller has `recorded` it in `store_only`.
+        """
+        entries = [self._audit_entry(draft) for draft in audit]
+        before, removed = self.aggregate.snapshot or self.snapshot, [*delete, *hide]
+        if entries and not recorded:
+            store_only = [
+                *store_only,
+                *await record_commit(self.runtime, before, entries, save, removed),
+            ]
+        extra = await offboard(self.runtime, before, entries, save, removed)
+        save, store_only, events = (
+            [*save, *extra.save],
+            [*store_only, *extra.store_only],
+            [*events, *extra.events],
+        )
+        await self.runtime.commit(
+            self.aggregate,
+            [*save, *entries],
+            delete,
+            [*events, *(AuditLogEntryCreate(entry) for entry in entries)],
+            store_only,
+            hide,
+        )
+
+    async def write_audit(self, audit: AuditDraft) -> None:
+        """Store and publish an audit entry for a change in the message log; needs no lock."""
+        entry = self._audit_entry(audit)
+        await self.runtime.write([entry])
+        self.runtime.publish(self.aggregate, events=[AuditLogEntryCreate(entry)])
+
+    def _audit_entry(self, audit: AuditDraft) -> AuditEntry:
+        changes = [change for change in audit.changes if change.is_changed]
+        entry = AuditEntry(
+            id=audit.id or self.runtime.make_id(),
+            guild_id=self.guild.id,
+            user_id=self.caller.user_id or None,
+            action_type=audit.action,
+            target_id=audit.target_id,
+            changes=msgspec.json.encode([change.to_json() for change in changes])
+            if changes
+            else None,
+            options=msgspec.json.encode(audit.options) if audit.options else None,
+            reason=self.reason,
+        )
+        return with_entry_channel(self.snapshot, entry, audit.channel)
+
+
+class ChannelScope(GuildScope):
+    """For those who may see the channel `channel_id`, a guild's or a private one.
+
+    A private channel has no guild, so `guild` and `require` refuse what only guilds have. Callers
+    who are not in it get the same answer as for an unknown channel.
+    """
+
+    __slots__ = ("channel",)
+
+    channel: Channel
+
+    @classmethod
+    async def locate(cls, runtime: Runtime, caller: Principal, params: Params) -> int:
+        channel_id = int(params["channel_id"])
+        aggregate_id = runtime.cached_aggregate_id_of(channel_id) or await runtime.aggregate_id_of(
+            channel_id
+        )
+        if aggregate_id is None:
+            raise ApiError(UNKNOWN_CHANNEL)
+        return aggregate_id
+
+    def authorize(self) -> None:
+        snapshot = self.aggregate.snapshot
+        if snapshot is None:
+            raise ApiError(UNKNOWN_CHANNEL)
+        if self.caller.kind == "anonymous":
+            raise ApiError(UNAUTHORIZED)
+        self._bind_member(snapshot, UNKNOWN_CHANNEL if snapshot.guild is None else MISSING_ACCESS)
+        channel = self.snapshot.channel(int(self.params["channel_id"]))
+        if channel is None:
+            raise ApiError(UNKNOWN_CHANNEL)
+        self.channel = channel
+        if not self.permissions & P.VIEW_CHANNEL:
+            raise missing_permissions(P.VIEW_CHANNEL, MISSING_ACCESS)
+
+    @property
+    def thread(self) -> Thread:
+        """The channel as a thread, as it is now. Raises 50024 for other channels."""
+        if not self.channel.is_thread:
+            raise ApiError(WRONG_CHANNEL_TYPE)
+        snapshot = self.aggregate.snapshot
+        thread = None if snapshot is None else snapshot.thread(self.channel.id)
+        if thread is None:
+            raise ApiError(UNKNOWN_CHANNEL)
+        return thread
+
+    def require_unarchived(self) -> None:
+        """Raise 50083 if the channel is an archived thread."""
+        if self.channel.archived:
+            raise ApiError(THREAD_ARCHIVED)
+
+    def reject_thread(self) -> None:
+        """Raise 50024 if the channel is a thread."""
+        if self.channel.is_thread:
+            raise ApiError(WRONG_CHANNEL_TYPE)
+
+    @property
+    def permissions(self) -> int:
+        """The caller's permissions in the channel."""
+        if self._permissions < 0:
+            self._permissions = self.permissions_in(self.channel)
+        return self._permissions
+
+    def require(self, needs: int) -> None:
+        if self.permissions & needs != needs:
+            if self.snapshot.guild is None:
+                raise ApiError(NOT_IN_DM)
+            raise self._permission_error(needs)
+        self.require_mfa(needs)
+
+
+class MessageScope(ChannelScope):
+    """For those with access to the channel's messages.
+
+    `permissions.has_message_access` is the rule. Every operation that reads, writes or marks
+    messages has this scope.
+    """
+
+    def authorize(self) -> None:
+        super().authorize()
+        member, bits = self.member, self.permissions
+        if member and not has_message_access(self.snapshot, member, self.channel, bits):
+            raise ApiError(MISSING_ACCESS)
+
+
+class OperatorScope(Scope):
+    """For the operator of the server, through the admin socket. It has no aggregate."""
+
+    @classmethod
+    async def locate(cls, runtime: Runtime, caller: Principal, params: Params) -> int:
+        return 0
+
+    def authorize(self) -> None:
+        if self.caller.kind != "operator":
+            raise ApiError(UNAUTHORIZED)
+
+
+class OperatorGuildScope(GuildScope):
+    """For the operator of the server, acting in the guild `guild_id`."""
+
+    def authorize(self) -> None:
+        if self.caller.kind != "operator":
+            raise ApiError(UNAUTHORIZED)
+        super().authorize()

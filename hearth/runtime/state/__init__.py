@@ -1,0 +1,1 @@
+"""The locks, queues and other in-memory state of each feature."""

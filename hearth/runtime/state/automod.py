@@ -1,0 +1,48 @@
+"""The memory of automod for one guild, in the process that owns the guild."""
+
+import asyncio
+
+from hearth.core.moderation.automod.keywords import KeywordMatcher
+from hearth.core.moderation.automod.models import AutomodRule
+from hearth.core.moderation.automod.spam import SpamDetector
+
+
+class AutomodState:
+    """Compiled rules and recent messages. A new owner starts with an empty one."""
+
+    def __init__(self) -> None:
+        self.recent = SpamDetector()
+        self.slow_until = 0.0
+        """Until this time, texts are matched in a thread, because matching was slow."""
+        self.error_reported_at: dict[int, float] = {}
+        """The time at which the moderators last heard of a fault, by rule."""
+        self._compiled: dict[int, tuple[AutomodRule, KeywordMatcher | str]] = {}
+        self._compile_lock = asyncio.Lock()
+
+    async def matcher(self, rule: AutomodRule) -> KeywordMatcher:
+        """Return the words of a rule, compiled in a thread at the first use; raise if they fail."""
+        compiled = self._compiled.get(rule.id)
+        if compiled is None or compiled[0] is not rule:
+            async with self._compile_lock:
+                compiled = self._compiled.get(rule.id)
+                if compiled is None or compiled[0] is not rule:
+                    compiled = self._compiled[rule.id] = (
+                        rule,
+                        await asyncio.to_thread(_compile, rule),
+                    )
+        if isinstance(compiled[1], str):
+            raise RuntimeError(compiled[1])
+        return compiled[1]
+
+    def evict(self, rule_id: int) -> None:
+        """Free the memory of a rule that was changed or deleted."""
+        self._compiled.pop(rule_id, None)
+        self.error_reported_at.pop(rule_id, None)
+
+
+def _compile(rule: AutomodRule) -> KeywordMatcher | str:
+    """Return the words of a rule, or why they fail. A failure is kept too: trying takes time."""
+    try:
+        return KeywordMatcher(rule)
+    except Exception as error:  # noqa: BLE001 - `AutomodState.matcher` raises it again at each use
+        return f"{type(error).__name__}: {error}"

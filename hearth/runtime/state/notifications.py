@@ -1,0 +1,16 @@
+"""Per-process state for notifications."""
+
+from collections.abc import Callable, Sequence
+
+from hearth.core.notifications.models import Decision
+from hearth.core.notifications.push.ports import PushTransport
+
+
+class NotificationState:
+    """Push transports, and access to the running notifier."""
+
+    def __init__(self) -> None:
+        self.push_transports: dict[str, PushTransport] = {}
+        """The ways to notify people who are away, by the name that devices are registered with."""
+        self.unsaved_decisions: Callable[[int], Sequence[Decision]] = lambda user_id: ()
+        """Return a person's decisions about notifications that are not saved yet."""

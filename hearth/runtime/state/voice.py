@@ -1,0 +1,20 @@
+"""Per-process state for voice."""
+
+from collections.abc import Awaitable, Callable, Sequence
+
+from hearth.core.voice.placement import VoiceNodeRegistry
+from hearth.core.voice.ports import IceServer, MediaHealth, MediaRoute
+
+
+class VoiceServices:
+    """Hooks into the media server. The defaults apply while voice is disabled."""
+
+    def __init__(self) -> None:
+        self.check: Callable[[], Awaitable[Sequence[MediaRoute]]] | None = None
+        """Find the ways to the media server, if there is one; raise OSError if that fails."""
+        self.relays: Callable[[int], Sequence[IceServer]] = lambda user_id: ()
+        """Return the relays that a user can try; guests have the ID 0."""
+        self.health: Callable[[], Sequence[MediaHealth]] = lambda: ()
+        """Return the state of each media process."""
+        self.nodes: VoiceNodeRegistry | None = None
+        """The nodes that carry voice, in the owner of a cluster."""

@@ -1,0 +1,272 @@
+"""Changes of voice states.
+
+Every change goes through this module, under the lock of the aggregate.
+"""
+
+import secrets
+from asyncio import Future
+from collections.abc import Iterable, Sequence
+from contextlib import suppress
+
+from msgspec.structs import replace
+
+from hearth.core.commits import Entity
+from hearth.core.errors import ApiError
+from hearth.core.events.base import Event
+from hearth.core.guilds.models import Snapshot
+from hearth.core.messages.events import MessageCreate, MessageUpdate
+from hearth.core.messages.log import EntryKind, LogEntry
+from hearth.core.messages.models import CallRecord, Message, MessageType
+from hearth.core.messages.record import CorruptRecordError, decode_record, encode_record
+from hearth.core.permissions import is_read_only
+from hearth.core.voice.events import (
+    CallDelete,
+    CallUpdate,
+    StageInstanceDelete,
+    VoiceChannelStartTimeUpdate,
+    VoiceChannelStatusUpdate,
+    VoiceServerUpdate,
+    VoiceStateUpdate,
+)
+from hearth.core.voice.models import Call, StageInstance, VoiceChannel, VoiceState
+from hearth.core.voice.permissions import VoiceTicket, reconcile_state
+from hearth.core.voice.placement import room_node_id
+from hearth.runtime.aggregate import Aggregate
+from hearth.runtime.runtime import Runtime
+
+TOKEN_TTL_S = 60.0
+"""How long a voice token can be used to identify, in seconds."""
+
+VoiceStateChange = tuple[VoiceState | None, VoiceState | None]
+"""A user's voice state before and after. One of them may be None."""
+
+
+def apply_voice_changes(
+    runtime: Runtime,
+    aggregate: Aggregate,
+    changes: Sequence[VoiceStateChange],
+    events: Iterable[Event] = (),
+) -> None:
+    """Apply changes of voice states, with their events and their effects on channels."""
+    snapshot = aggregate.snapshot
+    assert snapshot is not None
+    states = dict(snapshot.voice_states)
+    save: list[Entity] = []
+    delete: list[Entity] = []
+    told: list[Event] = []
+    touched: dict[int, None] = {}
+    for before, after in changes:
+        if before is not None:
+            touched[before.channel_id] = None
+        if after is not None:
+            touched[after.channel_id] = None
+            states[after.user_id] = after
+            save.append(after)
+            told.append(VoiceStateUpdate(after, None if before is None else before.channel_id))
+        elif before is not None:
+            states.pop(before.user_id, None)
+            aggregate.tickets.pop(before.user_id, None)
+            delete.append(before)
+            told.append(VoiceStateUpdate(before, before.channel_id, gone=True))
+    occupied = {state.channel_id for state in states.values()}
+    for channel_id in touched:
+        if snapshot.guild is None:
+            _update_call(
+                runtime, aggregate, channel_id, changes, channel_id in occupied, save, delete, told
+            )
+        else:
+            _update_channel(
+                runtime, aggregate, channel_id, channel_id in occupied, save, delete, told
+            )
+    runtime.publish(aggregate, save, delete, [*told, *events])
+    _announce_stage_changes(runtime, aggregate, changes, delete)
+
+
+def _update_channel(
+    runtime: Runtime,
+    aggregate: Aggregate,
+    channel_id: int,
+    occupied: bool,
+    save: list[Entity],
+    delete: list[Entity],
+    events: list[Event],
+) -> None:
+    """Start the status of a voice channel with its first person, and end it with the last."""
+    snapshot = aggregate.snapshot
+    assert snapshot is not None
+    current = snapshot.voice_channels.get(channel_id)
+    if occupied:
+        if current is None or current.started_s is None:
+            started_s = runtime.wall_ms() // 1000
+            status = None if current is None else current.status
+            save.append(VoiceChannel(channel_id=channel_id, started_s=started_s, status=status))
+            events.append(VoiceChannelStartTimeUpdate(channel_id, started_s))
+        return
+    if current is not None:
+        delete.append(current)
+        events.append(VoiceChannelStartTimeUpdate(channel_id, None))
+        if current.status is not None:
+            events.append(VoiceChannelStatusUpdate(channel_id, None))
+    stage = snapshot.stages.get(channel_id)
+    if stage is not None:
+        delete.append(stage)
+        events.append(StageInstanceDelete(stage))
+
+
+def _announce_stage_changes(
+    runtime: Runtime,
+    aggregate: Aggregate,
+    changes: Sequence[VoiceStateChange],
+    deleted: Sequence[Entity],
+) -> None:
+    """Announce new speakers and the end of a stage in its chat."""
+    snapshot = aggregate.snapshot
+    assert snapshot is not None
+    for before, after in changes:
+        if after is not None:
+            live = after.channel_id in snapshot.stages
+            if live and before is not None and not _is_speaker(before) and _is_speaker(after):
+                _write_system_message(
+                    runtime, aggregate, after.channel_id, after.user_id, MessageType.STAGE_SPEAKER
+                )
+    for stage in deleted:
+        if isinstance(stage, StageInstance) and stage.channel_id in snapshot.channels:
+            last = next(
+                before.user_id
+                for before, _ in reversed(changes)
+                if before is not None and before.channel_id == stage.channel_id
+            )
+            if last in snapshot.members:
+                _write_system_message(
+                    runtime, aggregate, stage.channel_id, last, MessageType.STAGE_END, stage.topic
+                )
+
+
+def _is_speaker(state: VoiceState) -> bool:
+    """Return whether somebody on a stage is a speaker, not only invited."""
+    return not state.suppress and state.request_to_speak_ms is None
+
+
+def _write_system_message(
+    runtime: Runtime,
+    aggregate: Aggregate,
+    channel_id: int,
+    user_id: int,
+    kind: MessageType,
+    content: str = "",
+) -> None:
+    """Write a system message without waiting for it."""
+    message = Message(
+        id=runtime.make_id(), channel_id=channel_id, author_id=user_id, type=kind, content=content
+    )
+    entry = LogEntry(EntryKind.CREATE, channel_id, message.id, encode_record(message))
+    with suppress(ApiError):
+        runtime.append(aggregate, entry, MessageCreate(message)).add_done_callback(_ignore_result)
+
+
+def _update_call(
+    runtime: Runtime,
+    aggregate: Aggregate,
+    channel_id: int,
+    changes: Sequence[VoiceStateChange],
+    occupied: bool,
+    save: list[Entity],
+    delete: list[Entity],
+    events: list[Event],
+) -> None:
+    """Stop ringing people who joined a call, and end the call when the last person leaves."""
+    snapshot = aggregate.snapshot
+    assert snapshot is not None
+    call = snapshot.calls.get(channel_id)
+    if call is None:
+        return
+    if not occupied:
+        delete.append(call)
+        events.append(CallDelete(call))
+        _record_call_end(runtime, aggregate, call)
+        return
+    new_users = [after.user_id for before, after in changes if before is None and after is not None]
+    ringing = tuple(user_id for user_id in call.ringing if user_id not in new_users)
+    joined = tuple(dict.fromkeys((*call.joined, *new_users)))
+    if (ringing, joined) != (call.ringing, call.joined):
+        after = replace(call, ringing=ringing, joined=joined)
+        save.append(after)
+        if ringing != call.ringing:
+            events.append(CallUpdate(after))
+
+
+def _record_call_end(runtime: Runtime, aggregate: Aggregate, call: Call) -> None:
+    """Write into the message of a call that it ended, and who took part."""
+    record = runtime.log.get(call.channel_id, call.message_id)
+    if record is None:
+        return
+    with suppress(CorruptRecordError, ApiError):
+        ended = CallRecord(participants=call.joined, ended_at_ms=runtime.wall_ms())
+        message = replace(decode_record(record), call=ended)
+        entry = LogEntry(EntryKind.UPDATE, message.channel_id, message.id, encode_record(message))
+        # The message may be deleted meanwhile. Then nothing is left to do.
+        runtime.append(aggregate, entry, MessageUpdate(message)).add_done_callback(_ignore_result)
+
+
+def _ignore_result(done: Future[None]) -> None:
+    if not done.cancelled():
+        done.exception()
+
+
+def reconcile_voice_states(runtime: Runtime, aggregate: Aggregate) -> None:
+    """Disconnect people who may not be in voice any more, and correct the flags of the others.
+
+    The dispatcher calls this after each change of an aggregate. Never add an `await` here.
+    """
+    snapshot = aggregate.snapshot
+    if snapshot is None or not snapshot.voice_states:
+        return
+    wall_ms = runtime.wall_ms()
+    changes: list[VoiceStateChange] = []
+    for state in snapshot.voice_states.values():
+        silenced = _has_read_only_owner(runtime, snapshot, state.user_id)
+        after = None if silenced else reconcile_state(snapshot, state, wall_ms)
+        if after is not state:
+            changes.append((state, after))
+    if changes:
+        apply_voice_changes(runtime, aggregate, changes)
+
+
+def _has_read_only_owner(runtime: Runtime, snapshot: Snapshot, bot_id: int) -> bool:
+    """Return whether a bot shares its owner's timeout or hold. IDENTIFY caches its application."""
+    application = runtime.applications.get(bot_id)
+    owner = application and snapshot.members.get(application.owner_id)
+    if owner is None or snapshot.has_independent_sponsor(bot_id, owner.user_id):
+        return False
+    return is_read_only(snapshot, owner, runtime.wall_ms())
+
+
+def node_for(runtime: Runtime, aggregate: Aggregate, channel_id: int) -> str:
+    """Return the node for somebody who enters a channel. Only a cluster has nodes."""
+    if runtime.voice.nodes is None or aggregate.snapshot is None:
+        return ""
+    return room_node_id(aggregate.snapshot, channel_id) or runtime.voice.nodes.place_room(
+        aggregate.snapshot, channel_id
+    )
+
+
+def issue_voice_token(runtime: Runtime, aggregate: Aggregate, state: VoiceState) -> list[Event]:
+    """Return a new voice token, as an event for its session. A room without a node has none yet."""
+    if runtime.voice.nodes is not None and not state.node:
+        return []
+    snapshot = aggregate.snapshot
+    assert snapshot is not None
+    token = secrets.token_urlsafe(24)
+    aggregate.tickets[state.user_id] = VoiceTicket(
+        token, state.session_id, state.channel_id, runtime.clock.now() + TOKEN_TTL_S
+    )
+    is_dm = snapshot.guild is None
+    event = VoiceServerUpdate(
+        state.user_id,
+        state.session,
+        token,
+        state.endpoint,
+        guild_id=None if is_dm else aggregate.id,
+        channel=aggregate.id if is_dm else None,
+    )
+    return [event]

@@ -1,0 +1,1 @@
+"""Scheduled backups, and restores and rollbacks from the console."""

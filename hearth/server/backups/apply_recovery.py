@@ -1,0 +1,164 @@
+"""Carries out a restore or a rollback from the console, while no process has the data open."""
+
+import logging
+import os
+import subprocess
+from collections.abc import Callable
+from contextlib import suppress
+from pathlib import Path
+
+import msgspec
+from msgspec.structs import replace
+
+from hearth import __version__
+from hearth.config import Config
+from hearth.core.backups.manifest import KEY_FILE, METADATA_FILE
+from hearth.server.backups.schedule import BACKUP_STATE_FILE
+from hearth.server.operator.subcommands import build_command
+from hearth.server.upgrades.installation import get_executable
+from hearth.store.backups import swap
+from hearth.store.backups.carry_over import carry_backup_settings, carry_operator_log, immutable_uri
+from hearth.store.backups.swap import LAST_RESULT_FILE, STAGING_DIR, RecoveryPlan
+from hearth.store.data_directory import PLAN_FILE, RESTORE_DIR
+from hearth.store.lock import AlreadyRunningError, lock_directory
+from hearth.store.upgrades.executable import Executable
+from hearth.store.upgrades.snapshot import REPORT_FILE, ROLLBACK_DIR
+
+logger = logging.getLogger(__name__)
+
+
+def apply_recovery(config: Config) -> None:
+    """Do what the server has stopped for. After a failure, it starts with the data that it had."""
+    data = config.server.data
+    if (plan := swap.read_plan(data / STAGING_DIR / PLAN_FILE)) is None:
+        return
+    if not plan.backup:
+        _roll_back(config, plan)
+        return
+    try:
+        lock_fd = lock_directory(data)
+        try:
+            if plan.new_place:  # Without its mark, the server writes there only after a take-over.
+                (data / BACKUP_STATE_FILE).unlink(missing_ok=True)
+            swap.commit(data, plan)
+            swap.finish(data)
+        finally:
+            os.close(lock_fd)
+    except (AlreadyRunningError, OSError) as error:
+        logger.error("restore interrupted reason=%s", error)
+        if not (data / RESTORE_DIR).exists():  # Otherwise the next start completes it.
+            if isinstance(error, OSError):
+                with suppress(OSError):
+                    swap.discard_staged(data)  # A full disk then has room for the note.
+            _save_result(data, replace(plan, failure=str(error)))
+
+
+def resume_recovery(config: Config) -> bool:
+    """Complete what a crash has interrupted. Return whether the program must start anew."""
+    data = config.server.data
+    if (data / RESTORE_DIR / PLAN_FILE).exists():
+        lock_fd = lock_directory(data)
+        try:
+            swap.finish(data)
+        finally:
+            os.close(lock_fd)
+    if (plan := swap.read_plan(data / STAGING_DIR / PLAN_FILE)) is None or plan.backup:
+        return False
+    # Only a rollback that was decided is repeated: a second one could go back further.
+    if (data / ROLLBACK_DIR).exists():
+        return _roll_back(config, plan)
+    if _is_rolled_back(data, plan):
+        _finish_rollback(data, plan)
+    return False
+
+
+def _is_rolled_back(data: Path, plan: RecoveryPlan) -> bool:
+    """Return whether `hearth rollback` has done all its work for an order."""
+    if plan.with_data:
+        since = swap.list_rolled_back(data, plan.entry.at_ms / 1000)
+        return bool(since) and not (data / ROLLBACK_DIR).exists()
+    path = get_executable()
+    return plan.version == __version__ and path is not None and Executable(path).previous() is None
+
+
+def _roll_back(config: Config, plan: RecoveryPlan) -> bool:
+    """Run `hearth rollback`, and return whether it has succeeded."""
+    data, command = config.server.data, build_command(config, "rollback", "--yes")
+    try:
+        result = subprocess.run(  # noqa: S603
+            command, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False
+        )
+        failure = result.stderr.strip().rpartition("Error: ")[2] or "The command was killed."
+        failure = failure if result.returncode else ""
+    except OSError as error:
+        failure = str(error)
+    if not failure or _is_rolled_back(data, plan):
+        _finish_rollback(data, plan)
+        return True
+    logger.error("rollback failed reason=%s", failure)
+    _save_result(data, replace(plan, failure=failure))
+    if not (data / ROLLBACK_DIR).exists():
+        swap.discard_staged(data)
+    return False
+
+
+def _finish_rollback(data: Path, plan: RecoveryPlan) -> None:
+    """Do what follows `hearth rollback`. The order goes last, so a start can repeat this."""
+    _save_result(data, _carry_over(data, plan) if plan.with_data else plan)
+    swap.discard_staged(data)
+
+
+def _carry_over(data: Path, plan: RecoveryPlan) -> RecoveryPlan:
+    """Copy the newer operator log and settings of backups into the data that are back.
+
+    Return the order with what is lost.
+    """
+
+    def carry_settings(newer: str, older: Path) -> bool:
+        carry_backup_settings(newer, older, (data / KEY_FILE).read_bytes())
+        return True
+
+    has_log, has_settings = (
+        _try_carry_over(data, carry_operator_log),
+        _try_carry_over(data, carry_settings),
+    )
+    if not has_settings:
+        # Older periods could delete backups. Without its mark, the server waits for a take-over.
+        try:
+            (data / BACKUP_STATE_FILE).unlink(missing_ok=True)
+        except OSError as error:
+            logger.error("backups not paused reason=%s", error)
+    if not _has_objections(data):
+        plan = replace(plan, returned=replace(plan.returned, authors=True))
+    return replace(plan, log_lost=not has_log, settings_lost=not has_settings)
+
+
+def _has_objections(data: Path) -> bool:
+    """Return whether `hearth rollback` has reported that it kept the newer objections."""
+    try:
+        report = swap.list_rolled_back(data)[-1].with_name(REPORT_FILE).read_bytes()
+        return msgspec.json.decode(report, type=dict[str, object]).get("objections_lost") is False
+    except (IndexError, OSError, msgspec.DecodeError) as error:
+        logger.warning("report of the rollback not read reason=%s", error)
+        return False
+
+
+def _try_carry_over(data: Path, carry: Callable[[str, Path], bool]) -> bool:
+    """Run `carry` from the metadata that were set aside last, and return whether it succeeds."""
+    try:
+        lock_fd = lock_directory(data)
+        try:
+            kept = swap.list_rolled_back(data)
+            return bool(kept) and carry(immutable_uri(kept[-1]), data / METADATA_FILE)
+        finally:
+            os.close(lock_fd)
+    except (AlreadyRunningError, OSError) as error:
+        logger.warning("newer data not carried over reason=%s", error)
+        return False
+
+
+def _save_result(data: Path, plan: RecoveryPlan) -> None:
+    try:
+        swap.save_plan(data / LAST_RESULT_FILE, plan)
+    except OSError as error:
+        logger.warning("result not saved reason=%s", error)

@@ -1,0 +1,254 @@
+"""The process of one scheduled backup: it sends the backup, tests it, and thins the older ones.
+
+It reads an `BackupRequest` from standard input, asks the server for a snapshot, and prints a
+`BackupReport`. It can be killed at any moment.
+"""
+
+import asyncio
+import logging
+import os
+import secrets
+import signal
+import sys
+from collections.abc import Callable, Collection, Sequence
+from contextlib import suppress
+from datetime import datetime, timedelta
+from pathlib import Path
+
+import msgspec
+from msgspec.structs import replace
+
+from hearth.core.backups.manifest import KEY_FILE
+from hearth.core.backups.retention import (
+    BackupRecord,
+    RetentionPolicy,
+    find_expired,
+    parse_backup_number,
+)
+from hearth.core.backups.schedule import BackupProblem, BackupReport
+from hearth.server.backups.destinations import open_repository
+from hearth.server.backups.schedule import BACKUP_WORK_DIR, SNAPSHOT, BackupRequest
+from hearth.server.storage.files import get_bucket_location
+from hearth.store.backups import age
+from hearth.store.backups.destinations import BucketDestination
+from hearth.store.backups.errors import BACKUP_ERRORS, RepositoryError, describe_backup_error
+from hearth.store.backups.repository import ARCHIVE_SUFFIX, BackupRepository, backup_key
+from hearth.store.backups.restore import read_manifest
+from hearth.store.backups.upload import BackupUploader
+from hearth.store.files.bucket import S3Bucket
+from hearth.store.filesystem import FileCopier, digest_file, make_private_dirs
+from hearth.store.retry import Retrier
+from hearth.util.parent_process import exit_with_parent
+
+NICENESS = 10
+
+MAX_REPORTED_FAULTS = 3
+"""Faults that a record or an alert names."""
+
+_TEST_SLACK = timedelta(hours=12)
+"""Time by which a test may come early, so that it stays on its day of the week."""
+
+
+async def run_backup(
+    request: BackupRequest, now: datetime, snapshot: Callable[[], None]
+) -> BackupReport:
+    """Do all steps of a run at the time `now`.
+
+    `snapshot` makes the plain backup in `BACKUP_WORK_DIR`.
+    """
+    report, work = BackupReport(), request.data / BACKUP_WORK_DIR
+    try:
+        age.require_public_keys(request.settings.public_keys)
+        _require_outside_data_dir(request)
+        make_private_dirs(work)
+        async with open_repository(
+            request.settings, work, request.storage.reserve_bytes
+        ) as repository:
+            await _BackupRun(request, repository, now, report).run(snapshot)
+    except BACKUP_ERRORS as error:
+        if report.backup is None:
+            report.backup_trouble = describe_backup_error(error)
+        else:
+            problem = describe_backup_error(error)
+            text = f"Older backups were not compared and thinned. {problem.text}"
+            report.place_trouble = BackupProblem(text, problem.remedy)
+    return report
+
+
+def _require_outside_data_dir(request: BackupRequest) -> None:
+    destination = request.settings.place or ""
+    if destination.startswith("/") and Path(destination).resolve().is_relative_to(
+        request.data.resolve()
+    ):
+        raise RepositoryError(
+            f"{destination} is in the data directory.",
+            "Name a folder on another disk in place in section [backups].",
+        )
+
+
+class _BackupRun:
+    """The steps of a run, which fill `report`."""
+
+    def __init__(
+        self,
+        request: BackupRequest,
+        repository: BackupRepository,
+        now: datetime,
+        report: BackupReport,
+    ) -> None:
+        self._request, self._repository, self._now, self._report = request, repository, now, report
+        self._work_dir = request.data / BACKUP_WORK_DIR
+        settings = request.settings
+        self._keys = age.FileKeyring((request.data / KEY_FILE).read_bytes(), settings.public_keys)
+        self._retention = RetentionPolicy(
+            settings.keep_days, settings.keep_weeks, settings.keep_months
+        )
+
+    async def run(self, snapshot: Callable[[], None]) -> None:
+        request, repository, report = self._request, self._repository, self._report
+        await repository.claim(
+            self._keys.server, request.marks, used=request.used, force=request.take_over
+        )
+        # A place that refuses deletions still gets its backup. The last step reports the refusal.
+        with suppress(RepositoryError):
+            await repository.sweep_backups()
+        contents = await repository.list_backups()
+        report.kept = older = contents.records
+        newest_at = older[-1].made_at.timestamp() if older else 0
+        if request.due_at is not None and request.due_at <= newest_at <= self._now.timestamp():
+            return
+        await asyncio.to_thread(snapshot)
+        uploader = self._create_uploader()
+        if find_expired(
+            older, self._retention
+        ):  # After a change of the settings, this frees a full place.
+            with suppress(RepositoryError):
+                await self._prune(spare=uploader.referenced_files())
+        number = parse_backup_number(contents.names[-1]) + 1 if contents.names else 1
+        # The key of a test exists only in this process. Afterwards, the server opens no archive.
+        test_key = age.generate_private_key() if request.test or self._is_test_due(older) else None
+        more_keys = [] if test_key is None else [age.derive_public_key(test_key)]
+        try:
+            record = await uploader.upload(f"{self._now.date()}.{number}", self._now, more_keys)
+        except BACKUP_ERRORS:
+            # Files that were sent are whole. They stay, so that the next attempt continues.
+            with suppress(*BACKUP_ERRORS):
+                await repository.sweep_backups()
+            raise
+        finally:
+            report.sent_files, report.sent_bytes = uploader.sent_files, uploader.sent_bytes
+        report.backup, report.counts = record, uploader.manifest.counts
+        report.kept = [*report.kept, record]
+        if test_key is not None:
+            await self._test_restore(uploader, record, test_key)
+            await self._verify_older(report.kept[:-1])
+        if faults := await self._prune():
+            report.place_trouble = BackupProblem(
+                f"Backups in {repository.destination.name} are damaged. {' '.join(_truncate(faults))}",
+                "Check the disk there. To give up a backup, delete its file backups/NAME.json.",
+            )
+
+    def _create_uploader(self) -> BackupUploader:
+        folder, storage = self._work_dir / SNAPSHOT, self._request.storage
+        manifest, bucket = read_manifest(folder), None
+        if manifest.bucket:
+            bucket = BucketDestination(
+                S3Bucket(get_bucket_location(storage, manifest.bucket)), Retrier(), "storage"
+            )
+        copier = FileCopier(self._work_dir, reserve_bytes=storage.reserve_bytes)
+        return BackupUploader(self._repository, folder, manifest, self._keys, copier, bucket)
+
+    def _is_test_due(self, records: Sequence[BackupRecord]) -> bool:
+        days = self._request.settings.test_days
+        tests = [record.tested_at for record in records if record.tested_at is not None]
+        if not days or not tests:
+            return bool(days)
+        return not timedelta() <= self._now - tests[-1] < timedelta(days=days) - _TEST_SLACK
+
+    async def _test_restore(self, uploader: BackupUploader, record: BackupRecord, key: str) -> None:
+        """Restore the new backup from the place, and send again the files that are damaged."""
+        from hearth.server.backups.verify import verify_backup
+
+        report = self._report
+        try:
+            result = await verify_backup(
+                self._repository,
+                record.name,
+                self._work_dir / "scratch",
+                self._request.storage,
+                [key],
+                lambda hash: [self._keys.private_key(hash)],
+            )
+            record = replace(record, tested_at=self._now, faults=_truncate(result.faults))
+            await self._repository.save(record)
+            report.backup = report.kept[-1] = record
+            await uploader.reupload(result.damaged_files)
+        except BACKUP_ERRORS as error:
+            problem = describe_backup_error(error)
+            text = f"The test restore of {record.name} was not finished. {problem.text}"
+            report.test_trouble = BackupProblem(text, problem.remedy)
+            return
+        if record.faults:
+            note = "The damaged files were sent again. " if result.damaged_files else ""
+            report.test_trouble = BackupProblem(
+                f"The test restore of {record.name} failed. {' '.join(record.faults)}",
+                f"{note}Check the disk of {self._repository.destination.name}, and the server's data with"
+                " `hearth admin check`. Then run: hearth backups test",
+            )
+
+    async def _verify_older(self, records: Sequence[BackupRecord]) -> None:
+        """Compare the archive of one older backup with its hash, which needs no key."""
+        if intact := [record for record in records if not record.archive_damaged]:
+            record = secrets.choice(intact)
+            with self._repository.temp_file() as path:
+                found = await self._repository.destination.get(
+                    backup_key(record.name, ARCHIVE_SUFFIX), path
+                )
+                if found and await asyncio.to_thread(digest_file, path) != record.archive:
+                    await self._repository.save(replace(record, archive_damaged=True))
+
+    async def _prune(self, spare: Collection[str] = ()) -> list[str]:
+        """Delete the expired backups. Return a sentence for each fault of the others."""
+        contents = await self._repository.list_backups()
+        names = [each.name for each in find_expired(contents.records, self._retention)]
+        await self._repository.remove(names)
+        self._report.removed += names
+        self._report.kept = [record for record in contents.records if record.name not in names]
+        return await self._repository.sweep(spare)
+
+
+def _truncate(faults: Sequence[str]) -> tuple[str, ...]:
+    more = len(faults) - MAX_REPORTED_FAULTS
+    return (*faults[:MAX_REPORTED_FAULTS], *([f"More faults: {more}."] if more > 0 else []))
+
+
+def _request_snapshot() -> None:
+    _write_line(SNAPSHOT.encode())
+    if not sys.stdin.buffer.readline():
+        os._exit(1)
+
+
+def _write_line(line: bytes) -> None:
+    sys.stdout.buffer.write(line + b"\n")
+    sys.stdout.buffer.flush()
+
+
+def main() -> None:
+    """Make one backup for the server whose process ID is the argument."""
+    # Terminals and systemd signal all processes of a server, which then ends this one itself.
+    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+        signal.signal(number, signal.SIG_IGN)
+    if not exit_with_parent(int(sys.argv[1])) or not (line := sys.stdin.buffer.readline()):
+        return
+    os.nice(NICENESS)
+    os.umask(0o077)
+    logging.disable()  # The report has the reason of each failure.
+    request = msgspec.json.decode(
+        line, type=BackupRequest, dec_hook=lambda kind, value: kind(value)
+    )
+    now = datetime.now().astimezone().replace(microsecond=0)
+    _write_line(msgspec.json.encode(asyncio.run(run_backup(request, now, _request_snapshot))))
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,465 @@
+"""Restores and rollbacks from the console: their checks, and the order to stop for them.
+
+`restore_process` fetches a backup while the server runs. `going_back` acts once it has stopped.
+"""
+
+import asyncio
+import os
+import shutil
+import sys
+from asyncio.subprocess import PIPE
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+
+import msgspec
+from msgspec import Struct
+from msgspec.structs import replace
+
+from hearth.config import Config
+from hearth.config.backups import BackupsConfig
+from hearth.config.sections import StorageConfig
+from hearth.config.stored_settings import (
+    DESTINATION_SETTINGS,
+    apply_stored,
+    get_locked_settings,
+    get_setting,
+)
+from hearth.core.backups.manifest import KEY_FILE, MESSAGES_FILE, METADATA_FILE
+from hearth.core.backups.retention import BackupRecord
+from hearth.core.errors import ApiError
+from hearth.core.operator.maintenance import (
+    MaintenanceTask,
+    PreparedRestore,
+    RecoveryForm,
+    RecoveryResult,
+    RecoveryState,
+    TaskFinding,
+)
+from hearth.core.operator.models import OperatorLogEntry
+from hearth.core.ports.errors import StorageFullError, StorageOpenError
+from hearth.core.serialization import timestamp
+from hearth.runtime.runtime import Runtime
+from hearth.server.operator.stored_settings import LiveSettings
+from hearth.server.upgrades import restart
+from hearth.server.upgrades.installation import get_executable
+from hearth.server.workers.reexec import DRY_RUN_TIMEOUT_S, dry_run_error
+from hearth.store.backups import swap
+from hearth.store.backups.carry_over import (
+    find_revived,
+    get_shared_key,
+    immutable_uri,
+    read_log_entries,
+    readonly_uri,
+)
+from hearth.store.backups.offline import estimate_backup_bytes, get_bucket_url
+from hearth.store.backups.swap import LAST_RESULT_FILE, STAGING_DIR, RecoveryPlan, RevivedData
+from hearth.store.data_directory import PLAN_FILE
+from hearth.store.free_space import disk_full_error, free_bytes
+from hearth.store.upgrades import snapshot
+from hearth.store.upgrades.executable import Executable, PreviousVersion
+from hearth.store.upgrades.metadata import StoredMetadata, known_schema
+
+RESTORE_WORK_DIR = "restore.work"
+"""Folder of the data directory for downloads and tests. Each step and each start deletes it."""
+
+PARTIAL_DIR = "restore.files"
+"""Folder of the data directory with the files of an interrupted fetch, for the next one."""
+
+FETCHED_DIR = "fetched"
+"""Folder in `RESTORE_WORK_DIR` with a restored backup. It becomes the stage once it is verified."""
+
+PREPARED_TTL_S = 86_400.0
+"""Time for which a fetched backup waits for its confirmation."""
+
+LIST_TIMEOUT_S = 120.0
+"""Time in which a place must list its backups."""
+
+RESULT_TTL_S = 14 * 86_400.0
+"""Time for which the console tells of the last restore or rollback."""
+
+MAX_NAMES = 100
+"""Maximum deleted accounts that the console names at a time."""
+
+_UNCHANGED = "Nothing was changed."
+
+
+class RestoreRequest(Struct, frozen=True, kw_only=True):
+    """The input of the process. `settings` name the place that it reads."""
+
+    step: str
+    backup: str
+    key: str
+    settings: BackupsConfig
+    place: dict[str, Any]
+    """The console's settings for that place, if the server has none and takes this one."""
+    staying: dict[str, Any]
+    """The console's settings that a restore keeps."""
+    storage: StorageConfig
+    data: Path
+    work: Path
+
+
+class RestoreResponse(Struct):
+    """The output of the process."""
+
+    findings: list[TaskFinding] = []
+    found: list[BackupRecord] | None = None
+    prepared: PreparedRestore | None = None
+
+
+def error_finding(text: str, todo: str = "") -> TaskFinding:
+    """Return the finding of a step that has failed."""
+    return TaskFinding("backups", "trouble", text, todo)
+
+
+class RecoveryManager:
+    """The steps of `start_recovery`, of which one runs at a time."""
+
+    def __init__(self, live: LiveSettings, runtime: Runtime) -> None:
+        self._live, self._runtime = live, runtime
+        self._data = live.config.server.data.absolute()
+        self._prepared: PreparedRestore | None = None
+        self._expiry: asyncio.Task[None] | None = None
+        self._preserved: dict[str, Any] = {}
+        """The settings that the prepared data have got from the present ones."""
+        self._lock, self._canceled = asyncio.Lock(), asyncio.Event()
+        runtime.tasks.start(self._clean_up(), name="recovery")
+
+    async def _clean_up(self) -> None:
+        """Delete what an earlier process has left, and log the order that it has carried out."""
+        async with self._lock:
+            with suppress(OSError):
+                await asyncio.to_thread(swap.record_abandoned, self._data)
+            await self._discard()
+            await asyncio.to_thread(
+                shutil.rmtree, self._data / RESTORE_WORK_DIR, ignore_errors=True
+            )
+        if (
+            last := await asyncio.to_thread(swap.read_plan, self._data / LAST_RESULT_FILE)
+        ) is not None:
+            with suppress(ApiError, StorageFullError):
+                if last.failure or not await self._runtime.metadata.operator_entry(last.entry.id):
+                    await self._runtime.write([replace(last.entry, refused=bool(last.failure))])
+
+    async def state(self) -> RecoveryState:
+        """Return whether a restore is possible, which one waits, and how the last one ended."""
+        config, data = self._live.config, self._data
+
+        def read() -> tuple[str | None, list[Path]]:
+            return find_restore_blocker(config), swap.list_replaced(data)
+
+        obstacle, kept = await asyncio.to_thread(read)
+        state = RecoveryState(obstacle=obstacle, prepared=self._prepared, kept=[*map(str, kept)])
+        last, revived = await self._read_last_result()
+        if last is not None:
+            users = await self._runtime.metadata.users(revived.accounts[:MAX_NAMES])
+            state.last = RecoveryResult(
+                at=timestamp(last.entry.at_ms),
+                backup=last.backup,
+                version=last.version,
+                failure=last.failure,
+                returned=sorted(user.username for user in users),
+                authors_returned=revived.authors,
+                log_lost=last.log_lost,
+                returned_count=len(revived.accounts),
+                settings_lost=last.settings_lost,
+            )
+        return state
+
+    async def _read_last_result(self) -> tuple[RecoveryPlan | None, RevivedData]:
+        """Return the last order if it is recent, and all that is back and not deleted again."""
+        runtime, last = (
+            self._runtime,
+            await asyncio.to_thread(swap.read_plan, self._data / LAST_RESULT_FILE),
+        )
+        if last is None or runtime.wall_ms() >= last.entry.at_ms + RESULT_TTL_S * 1000:
+            return None, RevivedData()
+        lists = [last.earlier] if last.failure else [last.earlier, last.returned]
+        ids = {id for each in lists for id in each.accounts}
+        revived = sorted(ids - await runtime.metadata.deleted_user_ids(ids))
+        return last, RevivedData(revived, any(each.authors for each in lists))
+
+    async def run(
+        self, form: RecoveryForm, entry: OperatorLogEntry, task: MaintenanceTask
+    ) -> list[TaskFinding]:
+        """Do a step. `restore` and `rollback` return only if they fail."""
+        try:
+            if form.step == "discard":
+                await self._cancel(form.preparation)
+                return []
+            async with self._lock:
+                match form.step:
+                    case "find" | "test_key" | "prepare":
+                        return await self._fetch(form, task)
+                    case "restore":
+                        await self._restore(form, entry)
+                    case "rollback":
+                        await self._roll_back(form.version, entry)
+                    case "delete_kept":
+                        await self._delete_replaced()
+        except (StorageOpenError, StorageFullError, OSError) as error:
+            return [error_finding(str(error), _UNCHANGED)]
+        return []
+
+    async def _cancel(self, preparation: str) -> None:
+        """End the running step. Discard the fetched backup if it is named, or if no step runs."""
+        if preparation and (self._prepared is None or self._prepared.id != preparation):
+            raise StorageOpenError("This backup is discarded already.")
+        spared = self._prepared if self._lock.locked() and not preparation else None
+        self._canceled.set()
+        async with self._lock:
+            self._canceled.clear()
+            if spared is None:
+                await self._discard()
+
+    async def _fetch(self, form: RecoveryForm, task: MaintenanceTask) -> list[TaskFinding]:
+        config = self._live.config
+        settings = _resolve_destination(config, form.place)
+        if form.step == "prepare":
+            await asyncio.to_thread(_require_restorable, config)
+        request = RestoreRequest(
+            step=form.step,
+            backup=form.backup,
+            key=form.key,
+            settings=settings,
+            place=form.place if config.backups.place is None else {},
+            staying=_preserved_settings(config),
+            storage=config.storage,
+            data=self._data,
+            work=self._data / RESTORE_WORK_DIR,
+        )
+        response = await self._run_cancelable(request)
+        try:
+            if response.prepared is not None:  # Only now does an earlier fetch give way.
+                await self._discard()
+                await asyncio.to_thread(
+                    os.rename, request.work / FETCHED_DIR, self._data / STAGING_DIR
+                )
+        finally:
+            await asyncio.to_thread(shutil.rmtree, request.work, ignore_errors=True)
+        task.value = response.found
+        if (prepared := response.prepared) is not None:
+            revived = await asyncio.to_thread(_revived_by_restore, self._data)
+            prepared.authors_return = revived.authors
+            self._prepared, self._preserved = prepared, request.staying
+        if form.step == "prepare" and self._expiry is None:
+            self._expiry = self._runtime.tasks.start(self._expire(), name="restore-expiry")
+        return response.findings
+
+    async def _run_cancelable(self, request: RestoreRequest) -> RestoreResponse:
+        """Return the answer of the process, unless it is cancelled or lists for too long."""
+        start, limit = self._runtime.tasks.start, LIST_TIMEOUT_S if request.step == "find" else None
+        process_task = start(_run_process(request), name="restore-process")
+        tasks = process_task, start(self._canceled.wait(), name="restore-cancelling")
+        try:
+            await asyncio.wait(tasks, timeout=limit, return_when=asyncio.FIRST_COMPLETED)
+        finally:
+            for task in tasks:
+                task.cancel()
+        await asyncio.wait(tasks)  # The process has ended before its folders are deleted.
+        if not process_task.cancelled():
+            return process_task.result()
+        if self._canceled.is_set():
+            return RestoreResponse([error_finding("An operator has cancelled this.", _UNCHANGED)])
+        return RestoreResponse(
+            [error_finding("The place does not answer.", "Check its address, and try again.")]
+        )
+
+    async def _expire(self) -> None:
+        await asyncio.sleep(PREPARED_TTL_S)
+        async with self._lock:
+            self._expiry = None
+            await self._discard()
+
+    async def _discard(self) -> None:
+        if self._expiry is not None:
+            self._expiry.cancel()
+        self._prepared = self._expiry = None
+        await asyncio.to_thread(swap.discard_staged, self._data)
+        await asyncio.to_thread(shutil.rmtree, self._data / PARTIAL_DIR, ignore_errors=True)
+
+    async def _restore(self, form: RecoveryForm, entry: OperatorLogEntry) -> None:
+        data, config, ready = self._data, self._live.config, self._prepared
+        if ready is None or (ready.backup, ready.id) != (form.backup, form.preparation):
+            raise StorageOpenError("This backup is not ready. Fetch it again.")
+        if _preserved_settings(config) != self._preserved:
+            raise StorageOpenError(
+                "The settings of backups or certificates have changed. Fetch it again."
+            )
+        await asyncio.to_thread(_require_restorable, config)
+        kept = await asyncio.to_thread(swap.unused_name, data, entry.at_ms / 1000)
+        returned = await asyncio.to_thread(_revived_by_restore, data)
+        plan = RecoveryPlan(entry=entry, backup=ready.backup, kept=kept, new_place=ready.new_place)
+        await self._stop_for(replace(plan, returned=returned))
+
+    async def _roll_back(self, version: str, entry: OperatorLogEntry) -> None:
+        config = self._live.config
+        program, previous = await asyncio.to_thread(find_rollback_target, config)
+        with_data = not known_schema() <= previous.schema
+        upgrade = (
+            await asyncio.to_thread(snapshot.read_last_upgrade, self._data) if with_data else None
+        )
+        if version != (upgrade or previous).version:  # As the page of updates names it.
+            raise StorageOpenError("The earlier version is another one now. Confirm it again.")
+        plan = RecoveryPlan(entry=entry, version=previous.version)
+        if with_data:
+            await asyncio.to_thread(_require_space, config)
+            returned = await asyncio.to_thread(_revived_by_rollback, self._data)
+            plan = replace(plan, with_data=True, returned=returned)
+        await self._stop_for(plan, program.previous_path)
+
+    async def _delete_replaced(self) -> None:
+        """Delete the replaced data. `hearth rollback` leaves newer operator entries only there."""
+        directory = self._runtime.metadata
+        for path in await asyncio.to_thread(swap.list_rolled_back, self._data):
+            entries = await asyncio.to_thread(read_log_entries, immutable_uri(path)) or []
+            if missing := [
+                entry for entry in entries if not await directory.operator_entry(entry.id)
+            ]:
+                await self._runtime.write(missing)
+        await asyncio.to_thread(_delete_replaced_data, self._data)
+
+    async def _stop_for(self, plan: RecoveryPlan, program: Path | None = None) -> None:
+        """Stop all workers for an order, if `program` can start afterwards.
+
+        Raises `StorageOpenError`.
+        """
+        error = await asyncio.to_thread(dry_run_error, os.environ, lambda: False, program)
+        if error is not None:
+            raise StorageOpenError(
+                f"The server could not start again, so it keeps running. {error}"
+            )
+        upgrade = self._runtime.operator.tasks.get("upgrade")
+        if upgrade is not None and upgrade.ended_at is None:
+            raise StorageOpenError("A new version is being installed. Wait for it.")
+        plan = replace(plan, earlier=(await self._read_last_result())[1])
+        await asyncio.to_thread(swap.save_plan, self._data / STAGING_DIR / PLAN_FILE, plan)
+        os.kill(os.getpid(), restart.RECOVERY_SIGNAL)
+        await asyncio.sleep(5 * DRY_RUN_TIMEOUT_S)
+        raise StorageOpenError("The server has not stopped. Its log says why.")
+
+
+async def _run_process(request: RestoreRequest) -> RestoreResponse:
+    """Return the answer of a new process. Secrets travel in a pipe, which others cannot read."""
+    argv = [sys.executable, "-m", "hearth.server.backups.restore_process", str(os.getpid())]
+    process = await asyncio.create_subprocess_exec(*argv, stdin=PIPE, stdout=PIPE)
+    try:
+        output, _ = await process.communicate(msgspec.json.encode(request, enc_hook=str))
+    finally:
+        with suppress(ProcessLookupError):
+            process.kill()
+        await process.wait()
+    if process.returncode:
+        text = f"The process ended with status {process.returncode}. {_UNCHANGED}"
+        return RestoreResponse([error_finding(text, "Memory may be short, or the log says why.")])
+    return msgspec.json.decode(output, type=RestoreResponse)
+
+
+def _revived_by_restore(data: Path) -> RevivedData:
+    """Return the accounts to name afterwards if damage keeps the swap from deleting them."""
+    older, key = (
+        readonly_uri(data / STAGING_DIR / METADATA_FILE),
+        get_shared_key(data, data / STAGING_DIR),
+    )
+    accounts, authors = find_revived(readonly_uri(data / METADATA_FILE), older, key)
+    return RevivedData(accounts, authors and key is None)
+
+
+def _revived_by_rollback(data: Path) -> RevivedData:
+    older, key = (
+        immutable_uri(data / snapshot.SNAPSHOT_DIR / METADATA_FILE),
+        (data / KEY_FILE).read_bytes(),
+    )
+    return RevivedData(*find_revived(readonly_uri(data / METADATA_FILE), older, key))
+
+
+def _preserved_settings(config: Config) -> dict[str, Any]:
+    """Return the console's settings for the certificate, and for backups if they have a place."""
+    sections = ("tls.",) if config.backups.place is None else ("tls.", "backups.")
+    return {k: get_setting(config, k) for k in config.source.stored if k.startswith(sections)}
+
+
+def _resolve_destination(config: Config, given: dict[str, Any]) -> BackupsConfig:
+    """Return the place that an operator has typed, or else the server's own.
+
+    Raises `StorageOpenError`.
+    """
+    if not given:
+        if config.backups.place is None:
+            raise StorageOpenError("Backups have no place. Enter the place that has them.")
+        return config.backups
+    if "backups.place" in get_locked_settings(config):
+        raise StorageOpenError("The settings file or the environment decides the place of backups.")
+    if not given.keys() <= set(DESTINATION_SETTINGS) - {"backups.public_keys"} or not given.get(
+        "backups.place"
+    ):
+        raise StorageOpenError("Enter the address of the place, and its access.")
+    # No secret of the present place goes to another one. Reading needs no public key.
+    typed, faults = apply_stored(replace(config, backups=BackupsConfig(public_keys=("",))), given)
+    if faults:
+        raise StorageOpenError(" ".join(f"{name}: {text}" for name, text in faults.items()))
+    return replace(typed.backups, public_keys=())
+
+
+def _uses_external_storage(config: Config) -> bool:
+    storage = config.storage
+    named = storage.metadata or storage.messages or storage.counters or storage.files != "disk"
+    return bool(named or get_bucket_url(config.server.data))
+
+
+def find_restore_blocker(config: Config) -> str | None:
+    """Return why the console cannot restore a backup on this server."""
+    if config.cluster.address is not None:
+        return "The console cannot restore a cluster."
+    if _uses_external_storage(config):
+        return "The console cannot restore a server that has data on storage servers."
+    if (path := swap.find_unmovable(config.server.data)) is not None:
+        return f"The console cannot replace {path}, because it is a link or a mount."
+    return None
+
+
+def _require_restorable(config: Config) -> None:
+    if (obstacle := find_restore_blocker(config)) is not None:
+        raise StorageOpenError(obstacle)
+
+
+def find_rollback_target(config: Config) -> tuple[Executable, PreviousVersion]:
+    """Return this program, and the one that the console can return to.
+
+    Raises `StorageOpenError`.
+    """
+    path = get_executable()
+    if config.cluster.address is not None:
+        raise StorageOpenError("The console cannot roll a cluster back.")
+    if path is None or not os.access(path.resolve().parent, os.W_OK):
+        raise StorageOpenError("This server cannot replace its own program.")
+    if (previous := Executable(path).previous()) is None:
+        raise StorageOpenError("The earlier program is not there.")
+    if not known_schema() <= previous.schema:
+        upgrade = snapshot.read_last_upgrade(config.server.data)
+        if upgrade is None or upgrade.after != known_schema() or upgrade.before - previous.schema:
+            raise StorageOpenError("There is no snapshot that the earlier program can open.")
+        if _uses_external_storage(config):
+            raise StorageOpenError("The console cannot roll back data on storage servers.")
+    return Executable(path), previous
+
+
+def _require_space(config: Config) -> None:
+    """Raise `StorageFullError` unless a rollback can copy both the snapshot and the present
+    stores.
+    """
+    data = config.server.data
+    needed = estimate_backup_bytes(StoredMetadata(data, None)) + config.storage.reserve_bytes
+    needed += sum(
+        (data / snapshot.SNAPSHOT_DIR / name).stat().st_size
+        for name in (MESSAGES_FILE, METADATA_FILE)
+    )
+    if free_bytes(data) < needed:
+        raise disk_full_error(data, needed)
+
+
+def _delete_replaced_data(data: Path) -> None:
+    for each in swap.list_replaced(data):
+        snapshot.discard(data, str(each.relative_to(data)))
+    snapshot.clean_up(data)

@@ -1,0 +1,202 @@
+"""The process that lists, tests or fetches backups for the console.
+
+It reads a `RestoreRequest` from standard input and prints an `RestoreResponse`. The private key is
+in no file and in no command line. The process only reads at the place, and can be killed at any
+moment.
+"""
+
+import asyncio
+import io
+import logging
+import os
+import secrets
+import signal
+import sys
+from functools import partial
+from pathlib import Path
+
+import msgspec
+
+from hearth.config.stored_settings import DESTINATION_SETTINGS
+from hearth.core.backups.manifest import BLOBS_DIR, KEY_FILE, METADATA_FILE
+from hearth.core.backups.retention import BackupRecord
+from hearth.core.encryption import NONCE_BYTES
+from hearth.core.operator.maintenance import PreparedRestore, StoredSettings, TaskFinding
+from hearth.core.operator.stored_settings import decrypt_settings, encrypt_settings
+from hearth.core.ports.errors import StorageFullError
+from hearth.core.users.auth.models import ACTIVE
+from hearth.runtime.runtime import Runtime
+from hearth.server.backups.backup_process import MAX_REPORTED_FAULTS, NICENESS
+from hearth.server.backups.destinations import open_repository
+from hearth.server.backups.recovery import (
+    FETCHED_DIR,
+    PARTIAL_DIR,
+    RestoreRequest,
+    RestoreResponse,
+    error_finding,
+)
+from hearth.server.backups.verify import verify_backup
+from hearth.store.backups import age
+from hearth.store.backups.carry_over import find_revived, readonly_uri
+from hearth.store.backups.download import fetched_bytes
+from hearth.store.backups.errors import BACKUP_ERRORS, RepositoryError, describe_backup_error
+from hearth.store.backups.repository import BackupRepository
+from hearth.store.filesystem import make_private_dirs
+from hearth.store.free_space import disk_full_error, free_bytes
+from hearth.store.retry import Retrier
+from hearth.util.parent_process import exit_with_parent
+
+_KEY_HINT = f"Choose the key file, or paste the line that begins with {age.PRIVATE_KEY_PREFIX}1."
+
+
+async def handle_request(request: RestoreRequest) -> RestoreResponse:
+    """Do the step of a wish."""
+    try:
+        make_private_dirs(request.work)
+        retrier = Retrier(enabled=request.step != "find")
+        async with open_repository(request.settings, request.work, retrier=retrier) as repository:
+            records = (await repository.list_backups()).records
+            if not records:
+                text = f"There are no backups in {repository.destination.name}."
+                return RestoreResponse(
+                    [error_finding(text, "Check the address, and that the disk is mounted.")]
+                )
+            if request.step == "find":
+                return RestoreResponse(found=records)
+            for record in records:
+                if record.name == request.backup:
+                    return await _fetch(request, repository, record)
+            return RestoreResponse(
+                [error_finding(f"There is no backup {request.backup}.", "Choose another one.")]
+            )
+    except StorageFullError as error:
+        return RestoreResponse([error_finding(str(error), "Nothing was changed.")])
+    except RepositoryError as error:
+        return RestoreResponse([error_finding(error.problem.text, error.problem.remedy)])
+    except BACKUP_ERRORS as error:
+        return RestoreResponse(
+            [error_finding(describe_backup_error(error).text, "Nothing was changed.")]
+        )
+
+
+async def _fetch(
+    request: RestoreRequest, repository: BackupRepository, record: BackupRecord
+) -> RestoreResponse:
+    """Restore a backup and check it. The step `prepare` adapts it for this server."""
+    try:
+        keys = age.read_private_keys(io.BytesIO(request.key.encode()), "")
+    except RepositoryError:
+        return RestoreResponse(
+            [error_finding("This is no private key, or it has a typing error.", _KEY_HINT)]
+        )
+    matching = sorted(set(record.public_keys) & set(map(age.derive_public_key, keys)))
+    if not matching:
+        needed = f"It needs the private key of {' or '.join(record.public_keys)}."
+        return RestoreResponse([error_finding(f"This key does not open {record.name}.", needed)])
+    keep, operators = request.step == "prepare", list[str]()
+    # The archive is on the disk twice for a moment. Its unpacked size is checked on the way.
+    needed_bytes = (
+        2 * record.archive.size + keep * record.file_bytes + request.storage.reserve_bytes
+    )
+    needed_bytes -= keep * fetched_bytes(request.data / PARTIAL_DIR)
+    if free_bytes(request.data) < needed_bytes:
+        raise disk_full_error(request.data, needed_bytes)
+    folder = request.work / FETCHED_DIR
+    adapt = partial(_preserve_settings, request, matching, operators) if keep else None
+    if keep:
+        _move_files(request.data / PARTIAL_DIR, folder)
+    try:
+        result = await verify_backup(
+            repository, record.name, folder, request.storage, keys, lambda _: keys, adapt
+        )
+    except RepositoryError:
+        _move_files(folder, request.data / PARTIAL_DIR)
+        raise
+    # Lost files and messages do not prevent a restore. The operator hears of them first.
+    accepted = result.damaged_messages + keep * len(result.damaged_files)
+    if result.counts is None or len(result.faults) > accepted:
+        faults = " ".join(result.faults[-MAX_REPORTED_FAULTS:])
+        return RestoreResponse(
+            [error_finding(f"{record.name} cannot be restored whole. {faults}", "Try another.")]
+        )
+    counts = result.counts
+    if not keep:
+        numbers = (
+            f"Messages: {counts.messages}. Files: {counts.blobs}."
+            f" Accounts, bots and imported authors: {counts.users}."
+        )
+        findings = [TaskFinding("backups", "ok", f"This key restores {record.name}.", numbers)]
+        if result.damaged_messages:
+            text = f"Messages that were damaged before the backup: {result.damaged_messages}."
+            findings.append(TaskFinding("backups", "warning", text, "They stay hidden."))
+        return RestoreResponse(findings)
+    if not operators:
+        text = f"{record.name} has no operator left, so nobody could open the console afterwards."
+        return RestoreResponse(
+            [error_finding(text, "Choose a later backup, or restore it in a terminal.")]
+        )
+    prepared = PreparedRestore(
+        id=secrets.token_hex(8),
+        backup=record.name,
+        made_at=record.made_at,
+        counts=counts,
+        operators=operators,
+        damaged_files=len(result.damaged_files) + result.lost_files,
+        damaged_messages=result.damaged_messages,
+        new_place=bool(request.place),
+        other_server=(folder / KEY_FILE).read_bytes() != (request.data / KEY_FILE).read_bytes(),
+    )
+    return RestoreResponse(prepared=prepared)
+
+
+def _move_files(source: Path, target: Path) -> None:
+    """Move the fetched files of a restore to another folder, if there are any."""
+    if (source / BLOBS_DIR).exists():
+        make_private_dirs(target)
+        (source / BLOBS_DIR).rename(target / BLOBS_DIR)
+
+
+async def _preserve_settings(
+    request: RestoreRequest, public_keys: list[str], operators: list[str], runtime: Runtime
+) -> None:
+    """Give restored data the settings that stay, and fill `operators` with their names.
+
+    The backup may have an old address or password of the place, an old key, or shorter periods.
+    """
+    ids = [each.id for each in await runtime.metadata.operators() if each.disabled == ACTIVE]
+    deleted, _ = find_revived(
+        readonly_uri(request.data / METADATA_FILE),
+        readonly_uri(request.work / FETCHED_DIR / METADATA_FILE),
+    )
+    ids = [id for id in ids if id not in deleted]
+    operators += sorted(each.username for each in await runtime.metadata.users(ids))
+    key, row = runtime.settings.key, await runtime.metadata.stored_settings()
+    stored = (None if row is None else decrypt_settings(key, row.content)) or {}
+    dropped = ("tls.", *DESTINATION_SETTINGS) if request.place else ("tls.", "backups.")
+    values = {k: v for k, v in stored.items() if not k.startswith(dropped)} | request.staying
+    if request.place:
+        values["backups.public_keys"] = stored.get("backups.public_keys") or public_keys
+        values |= request.place
+    content = encrypt_settings(key, values, secrets.token_bytes(NONCE_BYTES))
+    revision = 1 if row is None else row.revision + 1
+    await runtime.write([StoredSettings(id=1, revision=revision, content=content)])
+
+
+def main() -> None:
+    """Answer one wish of the server whose process ID is the argument."""
+    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+        signal.signal(number, signal.SIG_IGN)  # The server ends this process itself.
+    if not exit_with_parent(int(sys.argv[1])):
+        return
+    os.nice(NICENESS)
+    os.umask(0o077)
+    logging.disable()  # The answer has the reason of each failure.
+    payload = sys.stdin.buffer.read()
+    request = msgspec.json.decode(
+        payload, type=RestoreRequest, dec_hook=lambda kind, value: kind(value)
+    )
+    sys.stdout.buffer.write(msgspec.json.encode(asyncio.run(handle_request(request))))
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,456 @@
+"""Decides when a backup is due, lets a process of its own make it, and raises the alerts.
+
+The server only makes the snapshot, in a thread. Compression, encryption, the network and the test
+restore are the work of `backup_process`. In a cluster, only the owner runs this.
+"""
+
+import asyncio
+import hashlib
+import logging
+import os
+import secrets
+import shutil
+import sys
+from asyncio.subprocess import PIPE, Process
+from collections.abc import Iterator, Sequence
+from contextlib import AsyncExitStack, suppress
+from datetime import datetime, time, timedelta
+from pathlib import Path
+
+import msgspec
+from msgspec import Struct
+
+from hearth.actions.operator.alerts import clear_alert, raise_alert
+from hearth.config import Config
+from hearth.config.backups import BackupsConfig
+from hearth.config.sections import StorageConfig
+from hearth.core.backups.manifest import BackupError
+from hearth.core.backups.retention import BackupRecord
+from hearth.core.backups.schedule import BackupProblem, BackupReport
+from hearth.core.operator.maintenance import BackupsState
+from hearth.core.ports.errors import StorageFullError
+from hearth.core.serialization import timestamp
+from hearth.runtime.runtime import Runtime
+from hearth.server.operator.stored_settings import LiveSettings
+from hearth.store.data_directory import POSTGRES_ID_FILE
+from hearth.store.filesystem import FileCopier, fsync_dir
+from hearth.util.metrics import Metrics
+
+logger = logging.getLogger(__name__)
+
+BACKUP_STATE_FILE, BACKUP_WORK_DIR = "backups/state.json", "backups/work"
+"""A file and a folder of the data directory. The folder exists only while a backup runs."""
+
+SNAPSHOT = "snapshot"
+"""The plain backup in `BACKUP_WORK_DIR`, and the line by which the process asks for it."""
+
+ALERTS = BACKUP_ALERT, TEST_ALERT, DESTINATION_ALERT, GAP_ALERT = (
+    "backup",
+    "backup-test",
+    "backup-place",
+    "backup-gap",
+)
+
+DISABLED_ALERT = "backup-off"
+"""The alert of a server that has lost its place, most often by a start without its settings."""
+
+DISABLED_MARKER = "backups/off"
+"""A file of the data directory.
+
+It says that `DISABLED_ALERT` was raised, so a cleared one stays cleared.
+"""
+
+POLL_INTERVAL_S = 60.0
+"""Time between two looks at the clock, which can jump. Also the delay after a start."""
+
+RETRY_DELAY_S = 3600.0
+"""Pause after a failed backup."""
+
+STALL_TIMEOUT_S = 86_400.0
+"""Duration of a backup that raises an alert. A lost network share can block for ever."""
+
+_MAX_REPORT_BYTES = 64 << 20
+_RETRY_HINT = "Remove the cause, then run: hearth backups run"
+
+
+class BackupRequest(Struct, frozen=True, kw_only=True):
+    """The input of the process.
+
+    `marks`, `used` and `take_over` are those of `BackupRepository.claim`.
+
+    If the place has a backup from after `due_at`, no other is made: another node has made it.
+    """
+
+    settings: BackupsConfig
+    storage: StorageConfig
+    data: Path
+    marks: tuple[str, ...]
+    used: bool
+    take_over: bool
+    test: bool
+    due_at: float | None
+
+
+class SchedulerState(Struct):
+    """The random name of a data directory, and what it knows of its backups at `place`.
+
+    Times are epoch seconds, and 0 means never.
+    """
+
+    mark: str
+    place: str = ""
+    made_at: float = 0
+    passed_at: float = 0
+    count: int = 0
+    kept: list[BackupRecord] = []
+
+
+def last_due(times: Sequence[str], wall: float) -> float:
+    """Return the last moment until `wall` at which the local clock showed one of `times`."""
+    return max(each for each in _scheduled_times(times, wall) if each <= wall)
+
+
+def next_due(times: Sequence[str], wall: float) -> float:
+    """Return the first moment after `wall` at which the local clock shows one of `times`."""
+    return min(each for each in _scheduled_times(times, wall) if each > wall)
+
+
+def _scheduled_times(times: Sequence[str], wall: float) -> Iterator[float]:
+    today = datetime.fromtimestamp(wall).date()
+    for days in range(-2, 3):
+        for each in times:
+            day = today + timedelta(days=days)
+            yield datetime.combine(day, time.fromisoformat(each)).timestamp()
+
+
+def start_backups(live: LiveSettings, runtime: Runtime, metrics: Metrics) -> None:
+    """Start the schedule and its metrics, or tell that it was switched off. Follow the settings."""
+    data, start, lock = live.config.server.data, runtime.tasks.start, asyncio.Lock()
+    schedule = (
+        runtime.backups.schedule if isinstance(runtime.backups.schedule, BackupScheduler) else None
+    )
+    if schedule is not None:
+        schedule.register_metrics(metrics)
+    job = start(
+        _disable(runtime, data) if schedule is None else schedule.run_forever(), name="backups"
+    )
+
+    async def reconfigure() -> None:
+        nonlocal schedule, job
+        async with lock:
+            config = live.config
+            if schedule is not None:
+                await schedule.reconfigure(config, job)
+            elif config.backups.place is not None:
+                await asyncio.wait([job])
+                schedule = BackupScheduler(config, runtime)
+                schedule.register_metrics(metrics)
+            else:
+                return
+            if config.backups.place is not None:
+                runtime.backups.schedule, job = (
+                    schedule,
+                    start(schedule.run_forever(), name="backups"),
+                )
+                return
+            runtime.backups.schedule = None
+            with suppress(OSError):  # The operator knows that backups have stopped.
+                await asyncio.to_thread((data / DISABLED_MARKER).touch, 0o600)
+            await _disable(runtime, data)
+
+    def on_change(before: Config, after: Config) -> None:
+        if before.backups != after.backups:
+            start(reconfigure(), name="backup-settings")
+
+    live.hooks.append(on_change)
+
+
+async def _disable(runtime: Runtime, data: Path) -> None:
+    await asyncio.to_thread(shutil.rmtree, data / BACKUP_WORK_DIR, ignore_errors=True)
+    for key in ALERTS:
+        await clear_alert(runtime, key)
+    if await asyncio.to_thread(os.path.exists, data / DISABLED_MARKER):
+        return
+    if await asyncio.to_thread(os.path.exists, data / BACKUP_STATE_FILE):
+        text = "Backups have stopped: the server was started without a place for them."
+        remedy = (
+            "Start it with the settings that have section [backups]: hearth serve --config FILE."
+            f" If you want no more backups, run: hearth admin alert clear {DISABLED_ALERT}"
+        )
+        await raise_alert(runtime, DISABLED_ALERT, text, remedy)
+        alerts = runtime.alerts
+        if DISABLED_ALERT not in alerts.unsaved and any(
+            each.key == DISABLED_ALERT for each in alerts.active()
+        ):
+            with suppress(OSError):  # The next start raises the alert again.
+                await asyncio.to_thread((data / DISABLED_MARKER).touch, 0o600)
+
+
+class BackupScheduler:
+    """The `BackupSchedule` of a server with a place for backups."""
+
+    def __init__(self, config: Config, runtime: Runtime) -> None:
+        self._config, self._runtime = config, runtime
+        self.destination = config.backups.place
+        self._data = config.server.data.absolute()
+        self._state = self._load()
+        self._lock = asyncio.Lock()
+        self._process: Process | None = None
+        self._closed = False
+        self._reconfiguring = False
+        """Whether the run of earlier settings is being stopped."""
+        self._failures = {f'step="{each}"': 0 for each in ("backup", "test", "place")}
+        self._sent_bytes = 0
+        self._duration_s = 0.0
+
+    async def run_forever(self) -> None:
+        """Make each backup that is due, also one that was missed, until the server stops."""
+        clock, times = self._runtime.clock, self._config.backups.at
+        async with self._lock:
+            await self._clean()
+        with suppress(OSError):
+            await asyncio.to_thread((self._data / DISABLED_MARKER).unlink)
+        await clear_alert(self._runtime, DISABLED_ALERT)
+        if self._state.made_at:  # The first backup begins at once, and shows wrong settings.
+            await asyncio.sleep(POLL_INTERVAL_S)
+        failed_for: float | None = None
+        while times:
+            due_at, delay_s = last_due(times, clock.wall()), POLL_INTERVAL_S
+            if not due_at <= self._state.made_at <= clock.wall():
+                # The text of an alert can differ each time, and operators get each text by email.
+                report = await self._run(due_at=due_at, quiet=failed_for == due_at)
+                if report.backup_trouble is not None:
+                    failed_for, delay_s = due_at, RETRY_DELAY_S
+            await asyncio.sleep(delay_s)
+
+    async def run(self, *, test: bool, take_over: bool) -> BackupReport:
+        return await self._run(test=test, take_over=take_over)
+
+    def state(self) -> BackupsState:
+        times, wall = self._config.backups.at, self._runtime.clock.wall()
+        return BackupsState(
+            place=self.destination,
+            running=self._lock.locked(),
+            next_at=timestamp(int(next_due(times, wall) * 1000)) if times else None,
+            kept=self._state.kept,
+        )
+
+    async def reconfigure(self, config: Config, task: "asyncio.Task[None]") -> None:
+        """Stop a running backup and the task that runs `run_forever`, and take other settings."""
+        self._reconfiguring = True
+        try:
+            self._kill()
+            async with self._lock:
+                task.cancel()
+                self._config, self.destination = config, config.backups.place
+                self._state = await asyncio.to_thread(self._load)
+        finally:
+            self._reconfiguring = False
+
+    async def close(self) -> None:
+        self._closed = True
+        self._kill()
+        if self._runtime.backups.creator is not None:
+            await self._runtime.backups.creator.close()
+        async with self._lock:
+            pass
+
+    def register_metrics(self, metrics: Metrics) -> None:
+        """Show the state of the backups."""
+        metrics.register("hearth_backup_last_success_timestamp_seconds", "gauge",
+                     "Time of the newest backup, or 0.", lambda: self._state.made_at)  # fmt: skip
+        metrics.register("hearth_backup_last_test_timestamp_seconds", "gauge",
+                     "Time of the newest test restore without a fault, or 0.",
+                     lambda: self._state.passed_at)  # fmt: skip
+        metrics.register("hearth_backups_kept", "gauge", "Backups at the place.",
+                     lambda: self._state.count)  # fmt: skip
+        metrics.register("hearth_backup_running", "gauge", "1 while a backup or its test runs.",
+                     lambda: int(self._process is not None))  # fmt: skip
+        metrics.register("hearth_backup_duration_seconds", "gauge",
+                     "Duration of the last run.", lambda: self._duration_s)  # fmt: skip
+        metrics.register("hearth_backup_sent_bytes_total", "counter", "Bytes sent to the place.",
+                     lambda: self._sent_bytes)  # fmt: skip
+        metrics.register_labeled("hearth_backup_failures_total", "counter", "Failures, by step of a run.",
+                          lambda: self._failures)  # fmt: skip
+
+    async def _run(
+        self,
+        *,
+        test: bool = False,
+        take_over: bool = False,
+        due_at: float | None = None,
+        quiet: bool = False,
+    ) -> BackupReport:
+        text = "The server is stopping, or the settings for backups have changed."
+        stopping = BackupReport(backup_trouble=BackupProblem(text, "Try again later."))
+        async with self._lock:
+            if self._closed or self._reconfiguring:
+                return stopping
+            started_at = self._runtime.clock.now()
+            watch = self._runtime.tasks.start(self._alert_if_stalled(), name="long-backup")
+            try:
+                await self._clean()
+                await asyncio.to_thread(self._save)  # The place must not get a mark that is lost.
+                request = BackupRequest(
+                    settings=self._config.backups,
+                    storage=self._config.storage,
+                    data=self._data,
+                    marks=await asyncio.to_thread(self._instance_ids),
+                    used=bool(self._state.made_at),
+                    take_over=take_over,
+                    test=test,
+                    due_at=due_at,
+                )
+                report = await self._run_process(request)
+            except (BackupError, StorageFullError, OSError) as error:
+                report = BackupReport(
+                    backup_trouble=BackupProblem(f"{str(error).rstrip('.')}.", _RETRY_HINT)
+                )
+            except Exception:  # The schedule must go on, and the operators must know.
+                logger.exception("backup failed")
+                report = BackupReport(
+                    backup_trouble=BackupProblem("The log has the reason.", _RETRY_HINT)
+                )
+            finally:
+                watch.cancel()
+                await self._clean()
+            if self._closed or self._reconfiguring:
+                return stopping
+            self._duration_s = self._runtime.clock.now() - started_at
+            await self._record(report)
+            await self._update_alerts(report, quiet=quiet)
+            return report
+
+    async def _run_process(self, request: BackupRequest) -> BackupReport:
+        """Return the report of a new process, and make the snapshot when it asks for one."""
+        argv = [sys.executable, "-m", "hearth.server.backups.backup_process", str(os.getpid())]
+        process = self._process = await asyncio.create_subprocess_exec(
+            *argv, stdin=PIPE, stdout=PIPE, limit=_MAX_REPORT_BYTES
+        )
+        assert process.stdin is not None
+        assert process.stdout is not None
+        try:
+            if self._closed or self._reconfiguring:
+                return BackupReport()
+            # Secrets of the settings travel in the pipe, where other users cannot see them.
+            process.stdin.write(msgspec.json.encode(request, enc_hook=str) + b"\n")
+            async with AsyncExitStack() as stack:
+                line = await process.stdout.readline()
+                if line == f"{SNAPSHOT}\n".encode():
+                    await self._snapshot(stack)
+                    with suppress(RuntimeError):  # The process has died, which is noticed below.
+                        process.stdin.write(b"\n")
+                    line = await process.stdout.readline()
+            code = await process.wait()
+        finally:
+            self._kill()
+            process.stdin.close()
+            self._process = None
+            await process.wait()
+        if not line.endswith(b"\n"):
+            raise BackupError(
+                f"Its process ended with status {code}. Memory may be short, or the log says why."
+            )
+        return msgspec.json.decode(line, type=BackupReport)
+
+    async def _snapshot(self, stack: AsyncExitStack) -> None:
+        """Make the plain backup. Files that it only lists stay in their bucket during `stack`."""
+        runtime = self._runtime
+        assert runtime.backups.creator is not None
+        await runtime.read_states.flush()
+        await stack.enter_async_context(runtime.files.gc_lock)
+        manifest, _ = await runtime.backups.creator.create(
+            str(self._data / BACKUP_WORK_DIR / SNAPSHOT), None
+        )
+        if not manifest.bucket:
+            await stack.aclose()
+
+    def _kill(self) -> None:
+        if self._process is not None and self._process.returncode is None:
+            with suppress(ProcessLookupError):
+                self._process.kill()
+
+    async def _clean(self) -> None:
+        await asyncio.to_thread(shutil.rmtree, self._data / BACKUP_WORK_DIR, ignore_errors=True)
+
+    async def _alert_if_stalled(self) -> None:
+        await asyncio.sleep(STALL_TIMEOUT_S)
+        text = f"The backup to {self._config.backups.place} has not ended after a day."
+        remedy = "A first backup of many files can take so long. Otherwise, check the place."
+        await raise_alert(self._runtime, BACKUP_ALERT, text, remedy)
+
+    async def _record(self, report: BackupReport) -> None:
+        """Write a report into the log, the metrics and the state."""
+        problems = report.backup_trouble, report.test_trouble, report.place_trouble
+        for step, problem in zip(self._failures, problems, strict=True):
+            self._failures[step] += problem is not None
+        self._sent_bytes += report.sent_bytes
+        if (record := report.backup) is not None:
+            logger.info(
+                "backup sent name=%s files=%d bytes=%d removed=%d",
+                *(record.name, report.sent_files, report.sent_bytes, len(report.removed)),
+            )
+            if record.is_verified:
+                logger.info(
+                    "backup restored and compared name=%s files=%d", record.name, record.files
+                )
+        if report.kept:
+            passed = [each.made_at.timestamp() for each in report.kept if each.is_verified]
+            state = self._state
+            state.made_at, state.count = report.kept[-1].made_at.timestamp(), len(report.kept)
+            state.passed_at, state.kept = passed[-1] if passed else 0, report.kept
+            with suppress(StorageFullError, OSError):  # The place has the same facts.
+                await asyncio.to_thread(self._save)
+
+    async def _update_alerts(self, report: BackupReport, *, quiet: bool) -> None:
+        """Raise or clear the alert of each step that ran. `quiet` only logs a failed backup."""
+        runtime, record = self._runtime, report.backup
+        steps = [(BACKUP_ALERT, report.backup_trouble, "No backup was made. ")]
+        if quiet and report.backup_trouble is not None:
+            logger.warning("backup failed again reason=%s", report.backup_trouble.text)
+            return
+        if record is not None:
+            steps.append((DESTINATION_ALERT, report.place_trouble, ""))
+            gap = BackupProblem(
+                f"Files or messages that are damaged or missing on the server: {record.damaged}.",
+                "`hearth admin check` names them. Restore them, or delete their messages.",
+            )
+            steps.append(
+                (GAP_ALERT, gap if record.damaged else None, "The newest backup is incomplete. ")
+            )
+            if record.tested_at is not None or report.test_trouble is not None:
+                steps.append((TEST_ALERT, report.test_trouble, ""))
+        for key, problem, prefix in steps:
+            if problem is None:
+                await clear_alert(runtime, key)
+            else:
+                await raise_alert(runtime, key, prefix + problem.text, problem.remedy)
+
+    def _instance_ids(self) -> tuple[str, ...]:
+        """Return the names of this data directory and of its database, which nodes share."""
+        database = self._data / POSTGRES_ID_FILE
+        if not database.exists():
+            return (self._state.mark,)
+        return self._state.mark, hashlib.sha256(database.read_bytes()).hexdigest()[:32]
+
+    def _load(self) -> SchedulerState:
+        settings = self._config.backups
+        destination = f"{settings.place} {settings.s3_endpoint or ''}".strip()
+        try:
+            state = msgspec.json.decode(
+                (self._data / BACKUP_STATE_FILE).read_bytes(), type=SchedulerState
+            )
+        except (OSError, ValueError):
+            state = SchedulerState(secrets.token_hex(16))
+        return state if state.place == destination else SchedulerState(state.mark, destination)
+
+    def _save(self) -> None:
+        path = self._data / BACKUP_STATE_FILE
+        new = path.with_suffix(".new")
+        path.parent.mkdir(mode=0o700, exist_ok=True)
+        new.unlink(missing_ok=True)
+        FileCopier(path.parent).write([msgspec.json.encode(self._state)], new)
+        with new.open("rb") as file:
+            os.fsync(file.fileno())
+        new.replace(path)
+        fsync_dir(path.parent)

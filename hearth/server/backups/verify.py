@@ -1,0 +1,117 @@
+"""The test restore: fetches a backup into a scratch folder, opens it as a server, and checks it."""
+
+import asyncio
+import shutil
+from collections.abc import Awaitable, Callable, Sequence
+from pathlib import Path
+
+from msgspec import Struct
+
+from hearth.config import Config, ServerConfig, StorageConfig
+from hearth.config.sections import UpdatesConfig
+from hearth.core.backups.manifest import BackupCounts
+from hearth.core.ports.errors import StorageOpenError
+from hearth.runtime.maintenance import check_stores
+from hearth.runtime.runtime import Runtime
+from hearth.server.bootstrap import open_runtime
+from hearth.store.backups.download import fetch_files, fetch_stores
+from hearth.store.backups.errors import CorruptBackupError, RepositoryError
+from hearth.store.backups.repository import BackupRepository
+from hearth.store.backups.restore import finalize_restore
+from hearth.store.filesystem import FileCopier, make_private_dirs
+
+
+class VerificationResult(Struct):
+    """The contents of the restored backup, if it could be opened, and a sentence for each fault.
+
+    `damaged_files` has the hashes of those that are damaged or missing at the place.
+    `damaged_messages` counts the faults about messages that the backup has copied with damage.
+    """
+
+    counts: BackupCounts | None = None
+    faults: list[str] = []
+    damaged_files: list[str] = []
+    damaged_messages: int = 0
+    lost_files: int = 0
+    """Files that the server had lost before it made the backup."""
+
+
+async def verify_backup(
+    repository: BackupRepository,
+    name: str,
+    scratch: Path,
+    storage: StorageConfig,
+    keys: Sequence[str],
+    file_keys: Callable[[str], Sequence[str]],
+    adapt: Callable[[Runtime], Awaitable[None]] | None = None,
+) -> VerificationResult:
+    """Restore a backup into the new folder `scratch`, check it, and delete the folder.
+
+    `keys` open the archive, and `file_keys` returns those for a file's hash. Each file is fetched,
+    decrypted and compared, but not kept, so the disk needs no room for all of them. Raises one of
+    `FAILURES` if the test cannot be finished.
+
+    With `adapt`, the folder and its files stay, and `adapt` gets the checked data.
+    """
+    result, keep = VerificationResult(), adapt is not None
+    make_private_dirs(scratch)
+    copier = FileCopier(scratch, reserve_bytes=storage.reserve_bytes)
+    # No database, keyspace or bucket of the real server is named here.
+    local_storage = StorageConfig(
+        map_size_bytes=storage.map_size_bytes, reserve_bytes=storage.reserve_bytes
+    )
+    try:
+        manifest = await fetch_stores(repository, name, scratch, keys, copier)
+        result.counts, result.lost_files = manifest.counts, len(manifest.lost)
+        intact, damaged = await fetch_files(
+            repository, scratch, manifest, file_keys, copier, keep=keep
+        )
+        result.damaged_files = damaged
+        result.faults += [f"File {each} is damaged or missing at the place." for each in damaged]
+        await asyncio.to_thread(
+            finalize_restore, scratch, manifest, None, None, local_storage.map_size_bytes
+        )
+        config = Config(
+            server=ServerConfig(data=scratch),
+            storage=local_storage,
+            updates=UpdatesConfig(snapshot=False),
+        )
+        async with open_runtime(config) as runtime:
+            result.faults += await check_stores(runtime, files=False)
+            known = set(map(_expected_fault, manifest.damaged_messages))
+            result.damaged_messages = sum(
+                fault.partition(":")[0] in known for fault in result.faults
+            )
+            result.faults += await _find_missing_files(
+                runtime, intact.union(damaged, manifest.lost)
+            )
+            if adapt is not None:
+                await adapt(runtime)
+    except CorruptBackupError as error:
+        result.faults.append(error.problem.text)
+    except RepositoryError:
+        raise
+    except StorageOpenError as error:
+        result.faults.append(str(error))
+    finally:
+        if not keep:
+            await asyncio.to_thread(shutil.rmtree, scratch, ignore_errors=True)
+    return result
+
+
+def _expected_fault(message: str) -> str:
+    """Return the check's sentence, up to its colon, for a damaged message of a manifest."""
+    channel, _, id = message.partition("/")
+    if not id:
+        return f"The key {message} belongs to no message."
+    return f"Message {id} of channel {channel} cannot be read"
+
+
+async def _find_missing_files(runtime: Runtime, listed: set[str]) -> list[str]:
+    """Name the files that the restored data refers to, and that the backup does not know."""
+    missing: list[str] = []
+    after = b""
+    while held := await runtime.metadata.referenced_blobs(after, 500):
+        after = held[-1]
+        missing += [hash for hash in map(bytes.hex, held) if hash not in listed]
+    return [f"File {each} is not in the backup, and something refers to it." for each in missing]

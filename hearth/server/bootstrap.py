@@ -1,0 +1,158 @@
+"""Opens the data directory: its lock, its stores, and the runtime that is built on them."""
+
+import asyncio
+import os
+from collections.abc import AsyncGenerator, Sequence
+from contextlib import AsyncExitStack, asynccontextmanager
+from typing import TYPE_CHECKING
+
+from hearth.actions.imports.tasks import stop_import_tasks
+from hearth.actions.users.auth.sessions import flush_token_uses
+from hearth.config import Config
+from hearth.core.backups.manifest import MESSAGES_FILE, METADATA_FILE
+from hearth.core.ids import SnowflakeGenerator
+from hearth.core.messages.log import CommitCallback, LogEntry
+from hearth.core.ports.clock import Clock
+from hearth.core.ports.workers import CommitBus, LocalPlacement
+from hearth.runtime.bus import MemoryBus
+from hearth.runtime.future_ids import starting_id
+from hearth.runtime.runtime import Runtime
+from hearth.server.backups.schedule import BackupScheduler
+from hearth.server.imports.sources import configure_imports
+from hearth.server.operator.stored_settings import LiveSettings
+from hearth.server.runtime_settings import build_runtime_settings
+from hearth.server.storage.compaction import CompactFile, DataCompactor
+from hearth.server.storage.files import open_files, register_bucket_metrics
+from hearth.server.upgrades.migration import prepare_migration, require_expected_data
+from hearth.store.backups.online import OnlineBackupWriter
+from hearth.store.data_directory import require_intact
+from hearth.store.files.disk import DiskBlobStore
+from hearth.store.images.pool import ImagePool
+from hearth.store.known_addresses import KnownAddresses
+from hearth.store.lock import lock_directory
+from hearth.store.messages.backend import open_messages
+from hearth.store.metadata.backends import open_metadata
+from hearth.store.search.fts import FtsIndex
+from hearth.store.secret_key import load_secret_key
+from hearth.store.transfer.state import get_storage_layout, require_no_transfer
+from hearth.store.upgrades.snapshot import write_data_version
+from hearth.util.clock import SystemClock
+from hearth.util.metrics import Metrics
+from hearth.util.tasks import BackgroundTasks
+
+if TYPE_CHECKING:
+    from hearth.server.cluster.agent import NodeAgent
+
+
+@asynccontextmanager
+async def open_runtime(
+    config: Config,
+    metrics: Metrics | None = None,
+    clock: Clock | None = None,
+    bus: CommitBus | None = None,
+    agent: "NodeAgent | None" = None,
+) -> AsyncGenerator[Runtime]:
+    """Return the runtime of a data directory, which belongs to this process during the block.
+
+    `metrics` counts the commits of the message log. Tests can bring a clock of their own. A node of
+    a cluster is `agent`, which has locked the directory.
+
+    Raises AlreadyRunning, Unusable, StorageFull, OSError.
+    """
+    data, reserve_bytes = config.server.data, config.storage.reserve_bytes
+    clock = clock or SystemClock()
+    require_expected_data(config)
+    # Everything closes in reverse order.
+    async with AsyncExitStack() as stack:
+        if agent is None:
+            stack.callback(os.close, lock_directory(data))
+        metadata = config.storage.metadata
+        await asyncio.to_thread(require_no_transfer, data, get_storage_layout(config.storage))
+        await asyncio.to_thread(require_intact, data, uses_postgres=metadata is not None)
+        key = await asyncio.to_thread(load_secret_key, data)
+        addresses = KnownAddresses(data, config.storage)
+        fence = None if agent is None else agent.leadership
+        with addresses.fail_if_changed():
+            keep_until = await prepare_migration(config, clock.wall(), agent)
+            directory = await open_metadata(data, metadata, fence)
+        stack.push_async_callback(directory.close)
+        await asyncio.to_thread(addresses.record, "metadata")
+        has_users = bool(await directory.greatest_id())
+        # Closes after the tasks, because one of them writes to it.
+        index = await FtsIndex.open(data / "search.db")
+        stack.push_async_callback(index.close)
+        tasks = BackgroundTasks()
+        stack.push_async_callback(tasks.close)
+        with addresses.fail_if_changed():
+            log = await open_messages(
+                data,
+                config.storage.messages,
+                new=not has_users,
+                alone=metadata is None,
+                lease=None if fence is None else fence.epoch,
+                owns=(lambda: True) if agent is None else agent.has_lease,
+                wall=clock.wall,
+                map_size_bytes=config.storage.map_size_bytes,
+                reserve_bytes=reserve_bytes,
+            )
+        stack.push_async_callback(log.close)
+        await asyncio.to_thread(addresses.record, "messages")
+        await asyncio.to_thread(write_data_version, data)
+        if agent is not None:
+            agent.health.log = log
+        if metrics is not None:
+            log.subscribe(_commit_counter(metrics))
+        files = await open_files(config, directory, clock.wall, keep_until)
+        blobs, bucket = files.blobs, files.bucket
+        stack.push_async_callback(blobs.close)
+        if metrics is not None and bucket is not None:
+            register_bucket_metrics(metrics, bucket)
+        backups = OnlineBackupWriter(
+            data,
+            directory,
+            log,
+            wall=clock.wall,
+            reserve_bytes=reserve_bytes,
+            files=files.current.scrubber,
+            bucket=bucket,
+        )
+        stack.push_async_callback(backups.close)
+        cache = DiskBlobStore(data / "cache", wall=clock.wall, reserve_bytes=reserve_bytes)
+        stack.push_async_callback(cache.close)
+        images = ImagePool(blobs, cache, data / "drafts", config.media.cache_bytes, reserve_bytes)
+        stack.push_async_callback(images.close)
+        runtime = Runtime(
+            metadata=directory,
+            log=log,
+            blobs=blobs,
+            images=images,
+            bus=bus or MemoryBus(),
+            placement=LocalPlacement(),
+            clock=clock,
+            ids=SnowflakeGenerator(0, await starting_id(directory, log, int(clock.wall() * 1000))),
+            tasks=tasks,
+            settings=build_runtime_settings(config, key),
+            search=index,
+            backups=backups,
+        )
+        runtime.operator.settings = live = await LiveSettings.open(config, runtime)
+        if live.config.backups.place is not None:
+            runtime.backups.schedule = BackupScheduler(live.config, runtime)
+        compacted: dict[str, CompactFile] = {MESSAGES_FILE: log.compact, "search.db": index.compact}
+        if metadata is None:
+            compacted[METADATA_FILE] = directory.compact
+        runtime.messages.compactor = DataCompactor(config, runtime, compacted)
+        files.attach(runtime, config.storage)
+        configure_imports(config, runtime)
+        stack.push_async_callback(runtime.read_states.flush)
+        stack.push_async_callback(runtime.interactions.flush)
+        stack.push_async_callback(flush_token_uses, runtime)
+        stack.push_async_callback(stop_import_tasks, runtime)
+        yield runtime
+
+
+def _commit_counter(metrics: Metrics) -> CommitCallback:
+    def count(results: Sequence[tuple[LogEntry, Exception | None]]) -> None:
+        metrics.commits.observe(len(results))
+
+    return count

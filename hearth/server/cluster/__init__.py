@@ -1,0 +1,1 @@
+"""Startup and shutdown of a cluster node's agent and workers."""

@@ -1,0 +1,199 @@
+"""The certificate for `names` in a cluster: the owner orders it, and every node serves it.
+
+The authority can reach any node, so the owner hands each challenge to all of them. The certificate
+and its key lie in the database, sealed with the key of the cluster. Each node copies them to its
+disk, where its workers load them.
+"""
+
+import asyncio
+import logging
+from collections.abc import AsyncGenerator
+from contextlib import asynccontextmanager, suppress
+from typing import TYPE_CHECKING
+
+import msgspec
+from aiohttp import web
+from msgspec import Struct
+
+from hearth.config import Config
+from hearth.config.derived import ISSUED_CERT_FILE
+from hearth.core.cluster.nodes import NodeAddress
+from hearth.core.ports.errors import DatabaseUnavailableError, StorageOpenError
+from hearth.net.proxies import TrustedProxies
+from hearth.net.rest.app import http_logger
+from hearth.net.rest.http_server import ConnectionLimiter, HttpServer
+from hearth.net.rest.https_redirect import handle_acme_challenge, redirect_to_https
+from hearth.net.tls.challenges import AcmeChallenge, ChallengeResponder
+from hearth.net.tls.renewal import FAILURE_FILE
+from hearth.server.tls.https import PlainHttpListeners
+from hearth.server.tls.issuers import ACCOUNT_KEY_FILE, ORDER_TIMEOUT_S
+from hearth.util.atomic_write import write_atomically
+from hearth.util.tasks import BackgroundTasks
+
+if TYPE_CHECKING:
+    from hearth.server.cluster.agent import NodeAgent
+
+logger = logging.getLogger(__name__)
+
+NAME = "certificate"
+"""The name of the service between the nodes, and of the note in the database."""
+
+SHARED_FILES = ISSUED_CERT_FILE, ACCOUNT_KEY_FILE, FAILURE_FILE
+"""The files that all nodes share. With the last one, a new owner keeps the pause of the former."""
+
+POLL_INTERVAL_S = 60.0
+"""Interval at which a node looks for new files, in case it has missed the owner's call."""
+
+WORKER_START_TIMEOUT_S, RESPONSE_TIMEOUT_S = 10.0, 15.0
+"""Time for the workers of a starting node to open their ports, and for a node to answer."""
+
+
+class TlsSyncRequest(Struct):
+    """The owner's call to a node: answer this challenge or none, and look for new files or not."""
+
+    challenge: AcmeChallenge | None = None
+    fetch: bool = False
+
+
+class NodeTls:
+    """The part of one node. It runs in the member, which also has the ports for plain HTTP."""
+
+    def __init__(self, config: Config, agent: "NodeAgent") -> None:
+        self._config, self._agent, self._data = config, agent, config.server.data
+        self._origin = config.http.public_url or agent.url
+        self._challenges = ChallengeResponder(self._data)
+        self._expiry: asyncio.TimerHandle | None = None
+        self._tasks, self._fetch_lock = BackgroundTasks(), asyncio.Lock()
+        self._shared: dict[str, bytes] = {}
+        """The files that the database has, as far as this node knows."""
+        limits = config.http
+        http = HttpServer(
+            self._handle_plain_http,
+            limiter=ConnectionLimiter(
+                limits.connections_per_address, TrustedProxies(limits.trusted_proxies).trusts
+            ),
+            head_timeout_s=limits.head_timeout_s,
+            body_rate_bytes=limits.body_rate_bytes,
+            logger=http_logger,
+        )
+        self.ports = PlainHttpListeners(http, self._tasks)
+        agent.services.register_handler(NAME, self._handle_request)
+
+    async def open(self) -> None:
+        """Get the files of the cluster, and open the ports. The member has joined."""
+        self._challenges.withdraw()
+        await self._try_fetch()
+        self._tasks.start(self._poll(), name="certificate")
+        for address in self._config.tls.redirect:
+            await self.ports.open(address)
+
+    async def on_elected(self) -> None:
+        """Get the last files of the former owner. Raises `StorageOpenError`."""
+        try:
+            await self._fetch()
+        except (DatabaseUnavailableError, OSError) as error:
+            raise StorageOpenError(f"This node cannot get the certificate: {error}") from error
+
+    async def close(self) -> None:
+        """Close the ports."""
+        await self.ports.close()
+        await self._tasks.close()
+
+    # The owner
+
+    @asynccontextmanager
+    async def published(self, challenge: AcmeChallenge) -> AsyncGenerator[None]:
+        """Let all nodes answer a challenge during the block. Raises OSError."""
+        try:
+            await asyncio.gather(
+                self._publish(challenge), self._broadcast(TlsSyncRequest(challenge))
+            )
+            yield
+        finally:
+            self._challenges.withdraw()
+        await self._broadcast(TlsSyncRequest())
+
+    async def share(self) -> None:
+        """Give the files of this node to the others, if they have changed."""
+        try:
+            paths = {name: self._data / name for name in SHARED_FILES}
+            files = {name: path.read_bytes() for name, path in paths.items() if path.exists()}
+            if files == self._shared:
+                return
+            sealed = self._agent.key.seal(msgspec.msgpack.encode(files))
+            await self._agent.write_note(NAME, sealed)
+        except (DatabaseUnavailableError, OSError) as error:
+            logger.warning("certificate not shared yet reason=%s", error)
+        else:
+            self._shared = files
+            await self._broadcast(TlsSyncRequest(fetch=True))
+
+    async def _broadcast(self, request: TlsSyncRequest) -> None:
+        """Wait until all other nodes have done their part, or do not answer."""
+
+        async def send(address: NodeAddress) -> None:
+            try:
+                async with asyncio.timeout(RESPONSE_TIMEOUT_S):
+                    await self._agent.services.request(
+                        address, NAME, msgspec.msgpack.encode(request)
+                    )
+            except OSError:
+                logger.warning("node not told of the certificate node=%s", address.host)
+
+        await asyncio.gather(*map(send, await self._agent.peer_addresses()))
+
+    # Every node
+
+    async def _handle_request(self, data: bytes) -> bytes:
+        request = msgspec.msgpack.decode(data, type=TlsSyncRequest)
+        if request.challenge is None:
+            self._challenges.withdraw()
+        else:
+            await self._publish(request.challenge)
+        if request.fetch:
+            await self._try_fetch()
+        return b""
+
+    async def _publish(self, challenge: AcmeChallenge) -> None:
+        with suppress(TimeoutError):
+            await asyncio.wait_for(self._agent.wait_until_serving(), WORKER_START_TIMEOUT_S)
+        self._challenges.publish(challenge)
+        # The owner can end before it withdraws the challenge.
+        if self._expiry is not None:
+            self._expiry.cancel()
+        self._expiry = asyncio.get_running_loop().call_later(
+            ORDER_TIMEOUT_S, self._challenges.withdraw
+        )
+
+    async def _poll(self) -> None:
+        while True:
+            await asyncio.sleep(POLL_INTERVAL_S)
+            await self._try_fetch()
+
+    async def _try_fetch(self) -> None:
+        """Copy the files, unless this node is the owner: its own ones are the newest."""
+        try:
+            if self._agent.leadership is None:
+                await self._fetch()
+        except (DatabaseUnavailableError, OSError) as error:
+            logger.warning("certificate not fetched reason=%s", error)
+
+    async def _fetch(self) -> None:
+        async with self._fetch_lock:
+            sealed = await self._agent.read_note(NAME)
+            # Without a note, or after a change of the key, the owner shares its own files.
+            if sealed and (plaintext := self._agent.key.unseal(sealed)) is not None:
+                self._shared = msgspec.msgpack.decode(plaintext, type=dict[str, bytes])
+                await asyncio.to_thread(self._store, self._shared)
+
+    def _store(self, files: dict[str, bytes]) -> None:
+        for name in SHARED_FILES:
+            path = self._data / name
+            if name in files and not (path.exists() and path.read_bytes() == files[name]):
+                write_atomically(path, files[name])
+        if FAILURE_FILE not in files:
+            (self._data / FAILURE_FILE).unlink(missing_ok=True)
+
+    async def _handle_plain_http(self, request: web.BaseRequest) -> web.Response:
+        response = handle_acme_challenge(request, self._challenges)
+        return redirect_to_https(request, self._origin) if response is None else response

@@ -1,0 +1,183 @@
+"""The set-up of voice in a cluster (decision 0065).
+
+The owner places rooms, every worker forwards sockets, and one worker of each node carries rooms.
+"""
+
+import asyncio
+import logging
+import os
+import secrets
+from collections.abc import Coroutine, Sequence
+from contextlib import AsyncExitStack, suppress
+from typing import Any
+
+from hearth.config import Config
+from hearth.core.cluster.nodes import NodeAddress
+from hearth.core.voice.events import DEFAULT_REGION
+from hearth.core.voice.placement import HEARTBEAT_INTERVAL_S, VoiceNode
+from hearth.net.cluster.follower import ClusterLeaderClient
+from hearth.net.voice.connection import VoiceConnection
+from hearth.net.voice.failover import resubmit_voice_states
+from hearth.net.voice.forwarding import VoiceProxy
+from hearth.net.voice.gateway import VoiceGateway
+from hearth.net.voice.heartbeat import VoiceNodeHeartbeat
+from hearth.net.voice.protocol import GOING_AWAY, VoiceClientInfo
+from hearth.net.workers.voice_relay import VOICE_SERVICE, VOICE_SOCKET, accept_relayed
+from hearth.server.jobs import run_periodically
+from hearth.server.metrics import register_voice_metrics
+from hearth.server.voice import SocketAddress, create_voice_gateway, get_media_ip
+from hearth.server.workers.media_handover import MEDIA_SOCKET, accept_streams
+from hearth.server.workers.worker import WorkerServices
+from hearth.store.lock import AlreadyRunningError, lock_directory
+
+logger = logging.getLogger(__name__)
+
+DRAIN_TIMEOUT_S = 5.0
+"""Time for rooms and sockets to move when a worker ends."""
+
+RECONNECT_GRACE_S = 1.0
+"""Time for clients to use their new tokens before this node ends, which may be the owner."""
+
+BIND_RETRY_DELAY_S = 10.0
+"""Pause after the UDP port could not be opened."""
+
+
+class NodeVoice:
+    """Voice in one worker of a node."""
+
+    def __init__(
+        self, config: Config, services: WorkerServices, leader: ClusterLeaderClient
+    ) -> None:
+        self._config, self._services, self._leader = config, services, leader
+        self._runtime = services.gateway.runtime
+        self._id = secrets.token_hex(8)
+        self._proxy = VoiceProxy(self._runtime, self._connect_node, config.limits.scale)
+        self._gateway: VoiceGateway | None = None
+        self._heartbeat: VoiceNodeHeartbeat | None = None
+        self._stack = AsyncExitStack()
+        self._stale = False
+        """Whether the voice states of this worker are too old for a new owner."""
+        services.rest.voice = self._proxy.connect
+        services.failover_hooks.append(self._resubmit_states)
+        leader.isolation_hooks.append(self._on_isolated)
+        leader.discovery.hooks.append(self._reconnect_participants)
+
+    async def _connect_node(self, node: VoiceNode, protocol: asyncio.Protocol) -> None:
+        address = NodeAddress(*node.address)
+        if address == self._leader.join_request.address:
+            path = str(self._config.server.data / VOICE_SOCKET)
+            await asyncio.get_running_loop().create_unix_connection(lambda: protocol, path)
+        else:
+            await self._leader.discovery.connect(address, VOICE_SERVICE, lambda: protocol)
+
+    # Rooms
+
+    def host_rooms(self, addresses: Sequence[SocketAddress]) -> None:
+        """Carry the rooms of this node. `addresses` are the TCP addresses that it listens on."""
+        services, config = self._services, self._config
+        voice_gateway = create_voice_gateway(
+            config, services.gateway, services.http, addresses, self._id, self._leader.wait_synced
+        )
+        if voice_gateway is not None:
+            self._gateway = voice_gateway
+            register_voice_metrics(services.metrics, voice_gateway)
+            self._run(self._open(voice_gateway, get_media_ip(config, addresses)))
+
+    async def _open(self, voice_gateway: VoiceGateway, media_ip: str) -> None:
+        def accept(transport: asyncio.Transport, client: VoiceClientInfo) -> asyncio.Protocol:
+            return VoiceConnection(
+                voice_gateway, transport, VoiceClientInfo(client.ip, media_ip, client.user_agent)
+            )
+
+        data, identity = self._config.server.data, self._leader.join_request
+        await self._lock()
+        self._stack.push_async_callback(voice_gateway.close)
+        await _warm_up(voice_gateway)
+        self._stack.callback((await accept_relayed(data / VOICE_SOCKET, accept)).close)
+        node = VoiceNode(
+            id=self._id,
+            name=identity.name,
+            address=identity.address,
+            region=identity.region or DEFAULT_REGION,
+            cores=self._config.voice.processes or 1,
+        )
+        heartbeat = self._heartbeat = VoiceNodeHeartbeat(
+            voice_gateway, node, self._leader.wait_synced
+        )
+        self._run(accept_streams(data / MEDIA_SOCKET, self._services.http))
+        self._run(run_periodically(1.0, voice_gateway.sweep))
+        self._run(run_periodically(HEARTBEAT_INTERVAL_S, heartbeat.check))
+        self._run(heartbeat.renew_routes())
+        self._run(heartbeat.run())
+
+    async def _lock(self) -> None:
+        """Wait until the worker that this one replaces has closed the UDP port."""
+        while True:
+            with suppress(AlreadyRunningError):
+                self._stack.callback(
+                    os.close, lock_directory(self._config.server.data, "voice.lock")
+                )
+                return
+            await asyncio.sleep(HEARTBEAT_INTERVAL_S)
+
+    def _run(self, work: Coroutine[Any, Any, None]) -> None:
+        self._stack.push_async_callback(_cancel, self._runtime.tasks.start(work, name="voice"))
+
+    # Changes of the cluster
+
+    async def _resubmit_states(self) -> None:
+        """Give a new owner the voice states of this worker's rooms and sessions."""
+        stale, self._stale = self._stale, False
+        if stale or not self._leader.gap().is_new:
+            return
+        await resubmit_voice_states(self._services.gateway, self._id)
+        if self._gateway is not None:
+            self._gateway.readmit()
+
+    def _reconnect_participants(self) -> None:
+        """Let people in calls resume elsewhere if this node is losing the others.
+
+        Their rooms move before this node counts as cut off, and the new tokens cannot arrive here.
+        """
+        gateway = self._services.gateway
+        if self._leader.discovery.view.in_doubt:
+            for session_id in gateway.hub.voice.session_ids():
+                if connection := gateway.by_session.get(session_id):
+                    connection.request_reconnect()
+
+    def _on_isolated(self) -> None:
+        """Stop serving voice, because this node is cut off."""
+        self._stale = True
+        if self._heartbeat is not None:
+            self._heartbeat.expire()
+        for socket in self._proxy.sockets:
+            socket.close(GOING_AWAY)
+
+    async def drain(self) -> float:
+        """Move rooms and sockets to other nodes. Return the seconds that clients need to follow."""
+        used = self._proxy.sockets or (self._gateway and self._gateway.participants)
+        wait_s = RECONNECT_GRACE_S if used else 0.0
+        with suppress(TimeoutError):
+            async with asyncio.timeout(DRAIN_TIMEOUT_S if used else RECONNECT_GRACE_S):
+                if self._heartbeat is not None:
+                    await self._heartbeat.drain()
+                await self._proxy.close()
+        await self._stack.aclose()
+        return wait_s
+
+
+async def _warm_up(voice_gateway: VoiceGateway) -> None:
+    """Start the media server with all its libraries, so that a room that moves need not wait."""
+    while True:
+        try:
+            await voice_gateway.probe_routes()
+        except OSError as error:
+            logger.warning("no voice on this node; check udp in [voice] reason=%s", error)
+            await asyncio.sleep(BIND_RETRY_DELAY_S)
+        else:
+            return
+
+
+async def _cancel(task: asyncio.Task[None]) -> None:
+    task.cancel()
+    await asyncio.wait((task,))

@@ -1,0 +1,1 @@
+"""Opens import sources: export archives and Discord's API."""

@@ -1,0 +1,25 @@
+"""Gives the runtime its way to Discord's API."""
+
+from functools import cache
+
+from hearth.config import Config
+from hearth.core.imports.ports import DiscordClient
+from hearth.runtime.runtime import Runtime
+
+
+def configure_discord(config: Config, runtime: Runtime) -> None:
+    """Let imports and claims send requests with the owner's bot. Nothing is loaded before that."""
+
+    @cache
+    def discord() -> DiscordClient:
+        from hearth.net.outbound.discord.service import DiscordService
+
+        return DiscordService(
+            config.imports.discord_url,
+            config.imports.discord_files_url,
+            per_second=config.imports.requests_per_second,
+            hosts=config.outside.allowed_hosts,
+            proxy=config.outside.proxy,
+        )
+
+    runtime.imports.discord = discord

@@ -1,0 +1,1 @@
+"""Sets up the email and push transports."""

@@ -1,0 +1,71 @@
+"""Makes the connection to the mail server from the settings."""
+
+import asyncio
+import logging
+from typing import TYPE_CHECKING
+
+from hearth.actions.notifications.email_digests import run_digests
+from hearth.actions.users.email_queue import run_email_queue
+from hearth.config import Config
+from hearth.core.notifications.email.templates import truncate_line
+from hearth.runtime.runtime import Runtime
+from hearth.server.operator.service_alerts import alert_reporter
+from hearth.server.operator.stored_settings import LiveSettings
+
+if TYPE_CHECKING:
+    from hearth.net.outbound.smtp import SmtpMailer
+
+logger = logging.getLogger(__name__)
+
+
+def create_smtp_client(config: Config) -> "SmtpMailer | None":
+    """Return the mail server of the section `[mail]`, or None if email is off."""
+    mail = config.mail
+    if mail.server is None or mail.sender is None:
+        return None
+    # Only servers that send email need this module, which takes 0.1 s to load.
+    from hearth.net.outbound.smtp import SmtpMailer, SmtpSettings
+
+    return SmtpMailer(
+        SmtpSettings(
+            server=mail.server,
+            sender=mail.sender,
+            name=config.server.name,
+            port=mail.port,
+            tls=mail.tls,
+            user=mail.user,
+            password=mail.password,
+        )
+    )
+
+
+def configure_email(config: Config, runtime: Runtime) -> None:
+    """Let this server send email, if the operator has set a mail server."""
+    server = runtime.email.mailer = create_smtp_client(config)
+    report = alert_reporter(runtime, "mail")
+    if server is None:
+        report(None)
+    else:
+        server.health.connect(report)
+    if runtime.email.is_enabled and config.http.public_url is None:
+        logger.warning("public_url is not set, so links in mails open on this machine only")
+    runtime.email.name = truncate_line(config.server.name)
+    runtime.email.text_allowed = config.mail.text
+
+
+def start_email_jobs(live: LiveSettings, runtime: Runtime) -> None:
+    """Run the jobs that send email once there is a mail server, and follow its settings."""
+    jobs: list[asyncio.Task[None]] = []
+
+    def start() -> None:
+        if runtime.email.is_enabled and not jobs:
+            jobs.append(runtime.tasks.start(run_email_queue(runtime), name="letters"))
+            jobs.append(runtime.tasks.start(run_digests(runtime), name="digests"))
+
+    def on_change(before: Config, after: Config) -> None:
+        if (before.mail, before.server.name) != (after.mail, after.server.name):
+            configure_email(after, runtime)
+            start()
+
+    start()
+    live.hooks.append(on_change)

@@ -1,0 +1,98 @@
+"""Opens the ways to notify people who have no client open."""
+
+import logging
+from urllib.parse import urlsplit
+
+from msgspec import Struct
+
+from hearth.actions.notifications.push.devices import DeliveryRecorder
+from hearth.config import Config
+from hearth.core.cluster.jobs import NoJobWorkerError
+from hearth.core.notifications.push.ports import DeliveryResult, Device, Notification
+from hearth.core.operator.models import AlertText
+from hearth.net.outbound.push.fcm import read_service_account
+from hearth.net.outbound.push.ipc import PushSenderConfig
+from hearth.net.outbound.push.sender import PushSender
+from hearth.runtime.runtime import Runtime
+from hearth.server.notifications.push_alerts import AlertingTransport
+from hearth.server.operator.service_alerts import alert_reporter
+
+logger = logging.getLogger(__name__)
+
+
+def configure_push(config: Config, runtime: Runtime) -> PushSender:
+    """Fill `runtime.notifications.push_transports` with the push services.
+
+    Close the returned sender at the end.
+    """
+    sender, names = open_sender(config, runtime)
+    transport = AlertingTransport(
+        runtime, _DelegatingSender(runtime, sender), config.outside.allowed_hosts
+    )
+    runtime.notifications.push_transports |= dict.fromkeys(
+        names, DeliveryRecorder(runtime).wrap(transport)
+    )
+    problem = None
+    if config.push.fcm_account is not None and "gcm" not in names:
+        problem = AlertText(
+            f"{config.push.fcm_account} is not a readable Firebase service account file.",
+            "Check fcm_account in section [push], and restart the server.",
+        )
+    alert_reporter(runtime, "push-firebase")(problem)
+    return sender
+
+
+class _DelegatingSender(Struct):
+    """Sends through another node if one helps, and otherwise through `own`."""
+
+    runtime: Runtime
+    own: PushSender
+
+    async def send(self, device: Device, notification: Notification) -> DeliveryResult:
+        """Send a notification to one device."""
+        if notification.dismiss:  # A node of an earlier version would refuse this field.
+            return await self.own.send(device, notification)
+        try:
+            return await self.runtime.job_dispatcher.send(device, notification)
+        except NoJobWorkerError:
+            return await self.own.send(device, notification)
+
+
+def open_sender(config: Config, runtime: Runtime) -> tuple[PushSender, list[str]]:
+    """Return the sender of this process, and the names of the ways that it knows."""
+    push, account = config.push, None
+    if push.fcm_account is not None:
+        try:
+            account = read_service_account(push.fcm_account)
+        except (OSError, ValueError) as error:
+            logger.error("no service account for Firebase file=%s reason=%s",
+                         push.fcm_account, error)  # fmt: skip
+
+    def begin() -> PushSenderConfig:
+        return PushSenderConfig(
+            key=runtime.settings.key,
+            origin=runtime.settings.origin,
+            contact=runtime.settings.push_contact,
+            text=push.content,
+            account=account,
+            allowed_hosts=config.outside.allowed_hosts,
+            proxy=config.outside.proxy,
+            level=logging.getLogger("hearth").getEffectiveLevel(),
+        )
+
+    return PushSender(begin), ["web_push", "unified_push", *(() if account is None else ("gcm",))]
+
+
+def get_push_contact(config: Config) -> str | None:
+    """Return the operator's contact for push services: an e-mail address, or a domain with HTTPS.
+
+    A port or path in the URL would be refused.
+    """
+    if config.push.contact is not None:
+        return f"mailto:{config.push.contact}"
+    url = urlsplit(config.http.public_url or "")
+    host = url.hostname or ""
+    last = host.rpartition(".")[2]
+    named = "." in host and last.isascii() and last.isalpha()
+    local = last in ("local", "lan", "localhost", "internal", "home")
+    return f"https://{host}" if url.scheme == "https" and named and not local else None

@@ -1,0 +1,1 @@
+"""Services for operators: alerts, statistics, stored settings and maintenance tasks."""

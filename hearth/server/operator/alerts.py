@@ -1,0 +1,79 @@
+"""The background job of alerts: it watches the disk, sends emails, and repeats failed saves."""
+
+import asyncio
+import logging
+import shutil
+from contextlib import suppress
+
+from hearth.actions.operator.alert_emails import email_alerts
+from hearth.actions.operator.alerts import (
+    clear_alert,
+    flush_alerts,
+    log_alert,
+    notify_operators,
+    raise_alert,
+)
+from hearth.core.errors import ApiError
+from hearth.core.operator.disk_space import low_space_threshold
+from hearth.core.operator.models import AlertText
+from hearth.runtime.runtime import Runtime
+
+logger = logging.getLogger(__name__)
+
+POLL_INTERVAL_S = 60.0
+"""Interval of the job while no alert changes."""
+
+HYSTERESIS = 1.1
+"""Free space that ends the alert about a nearly full disk, as a part of the space that began it."""
+
+DISK_FULL_ALERT, DISK_LOW_ALERT = "disk-full", "disk-low"
+
+
+async def run_alerts(runtime: Runtime) -> None:
+    """Look after the alerts until cancelled."""
+    alerts = runtime.alerts
+    await flush_alerts(runtime)
+    for alert in alerts.active():
+        log_alert(runtime, alert.key, AlertText(alert.text, alert.remedy))
+    runtime.tasks.start(_resync_sessions(runtime), name="alerts-again")
+    while True:
+        alerts.changed.clear()
+        try:
+            await check_disk_space(runtime)
+            await email_alerts(runtime)
+        except ApiError as exc:  # The database is away.
+            logger.warning("alerts wait reason=%s", exc.error.text)
+        except Exception:
+            logger.exception("alerts not kept")
+        with suppress(TimeoutError):
+            async with asyncio.timeout(POLL_INTERVAL_S):
+                await alerts.changed.wait()
+
+
+async def _resync_sessions(runtime: Runtime) -> None:
+    """Correct sessions that have outlived a former owner, which could not store its alerts."""
+    await asyncio.sleep(POLL_INTERVAL_S)
+    async with runtime.alerts.lock:
+        await notify_operators(runtime)
+
+
+async def check_disk_space(runtime: Runtime) -> None:
+    """Raise or clear the alerts about the disk of the data directory."""
+    data, reserve = runtime.settings.data, runtime.settings.reserve_bytes
+    if data is None:
+        return
+    total, _, free = await asyncio.to_thread(shutil.disk_usage, data)
+    was_low = any(
+        alert.key in (DISK_FULL_ALERT, DISK_LOW_ALERT) for alert in runtime.alerts.active()
+    )
+    low = low_space_threshold(total, reserve) * (HYSTERESIS if was_low else 1)
+    key = DISK_FULL_ALERT if free < reserve else DISK_LOW_ALERT if free < low else None
+    for other in sorted({DISK_FULL_ALERT, DISK_LOW_ALERT} - {key}):
+        await clear_alert(runtime, other)
+    if key is not None:
+        state = (
+            "is full, so new messages are refused" if key == DISK_FULL_ALERT else "is nearly full"
+        )
+        text = f"The disk of {data.absolute()} {state}."
+        remedy = "Free space or enlarge the disk. `hearth admin stats` shows what uses the space."
+        await raise_alert(runtime, key, text, remedy)

@@ -1,0 +1,156 @@
+"""Measures the whole server each minute, and keeps the figures for the graphs of the console."""
+
+import asyncio
+import logging
+import re
+from collections import Counter, deque
+from collections.abc import Awaitable, Callable, Sequence
+from contextlib import suppress
+from typing import NamedTuple
+
+from hearth.core.errors import ApiError
+from hearth.core.messages.log import EntryKind, LogEntry
+from hearth.core.operator.maintenance import StatisticsSample
+from hearth.core.operator.statistics import StatisticsHistory
+from hearth.runtime.runtime import Runtime
+from hearth.store.free_space import free_bytes
+
+logger = logging.getLogger(__name__)
+
+MINUTE_S = 60.0
+
+SAVE_INTERVAL_MINUTES = 10
+"""Minutes between two saves. After a crash, they are a gap in the graphs."""
+
+METRICS_TIMEOUT_S = 5.0
+"""Time for all workers to tell their metrics."""
+
+CACHE_TTL_S = 2.0
+"""Time for which the figures of now are used again."""
+
+_METRIC = re.compile(
+    r"^hearth_(processor_seconds_total|resident_bytes|loop_lag(?:_minute)?_seconds) (\S+)$",
+    re.MULTILINE,
+)
+
+
+class CounterReading(NamedTuple):
+    """The values that only grow, at a monotonic time."""
+
+    now: float
+    processor_s: float
+    messages: int
+
+
+class StatisticsCollector:
+    """The figures of a server. `report` returns the metrics of all workers."""
+
+    def __init__(self, runtime: Runtime, report: Callable[[], Awaitable[str]]) -> None:
+        self._runtime, self._report = runtime, report
+        self._history = StatisticsHistory()
+        self._loaded = False
+        self._messages = 0
+        self._totals: deque[CounterReading] = deque(maxlen=2)
+        """The totals at the last two measurements."""
+        self._cached: tuple[float, StatisticsSample | None] = -CACHE_TTL_S, None
+        self._lock = asyncio.Lock()
+        runtime.before_batch_hooks.append(self._count_messages)
+
+    async def run(self) -> None:
+        """Measure each minute until cancelled."""
+        await self._measure(keep=True)
+        minutes = 0
+        while True:
+            # In the middle of a minute, so that a late measurement still falls into it.
+            delay_s = (MINUTE_S / 2 - self._runtime.clock.wall()) % MINUTE_S
+            await asyncio.sleep(delay_s + (MINUTE_S if delay_s < MINUTE_S / 2 else 0))
+            try:
+                await self.add_minute()
+                if (minutes := minutes + 1) % SAVE_INTERVAL_MINUTES == 0:
+                    await self.save()
+            except ApiError as exc:  # The database is away.
+                logger.warning("figures not kept reason=%s", exc.error.text)
+            except Exception:
+                logger.exception("figures not kept")
+
+    async def add_minute(self) -> None:
+        """Add the figures since the last minute to the history."""
+        await self._load()
+        if (minute := await self._measure(keep=True)) is not None:
+            self._history.add(minute, self._runtime.clock.wall())
+
+    async def save(self) -> None:
+        """Store the new figures. If the disk is full or the database away, they stay in memory."""
+        history = self._history
+        if keys := set(history.unsaved):
+            with suppress(ApiError):
+                await self._runtime.write([history.rows[key] for key in keys])
+                history.unsaved -= keys
+
+    async def get_series(
+        self, step_s: int
+    ) -> tuple[StatisticsSample | None, list[StatisticsSample]]:
+        """Return the figures of now, and those of one graph."""
+        await self._load()
+        clock = self._runtime.clock
+        if clock.now() - self._cached[0] >= CACHE_TTL_S:
+            self._cached = clock.now(), await self._measure(keep=False)
+        return self._cached[1], self._history.series(step_s, clock.wall())
+
+    async def _load(self) -> None:
+        async with self._lock:
+            if not self._loaded:
+                rows = await self._runtime.metadata.statistics_samples()
+                self._history.rows = {(row.step_s, row.slot): row for row in rows}
+                self._loaded = True
+
+    def _count_messages(self, results: Sequence[tuple[LogEntry, Exception | None]]) -> None:
+        for entry, error in results:
+            if entry.kind is EntryKind.CREATE and error is None:
+                self._messages += 1
+
+    async def _measure(self, *, keep: bool) -> StatisticsSample | None:
+        """Return the figures for a minute, or None if a worker does not answer.
+
+        With `keep`, they count from the last kept measurement, otherwise from the one before it.
+        """
+        runtime, data = self._runtime, self._runtime.settings.data
+        try:
+            async with asyncio.timeout(METRICS_TIMEOUT_S):
+                text = await self._report()
+                free = 0 if data is None else await asyncio.to_thread(free_bytes, data)
+        except (TimeoutError, OSError):
+            return None
+        metrics = Counter({name: float(value) for name, value in _METRIC.findall(text)})
+        totals = CounterReading(
+            runtime.clock.now(), metrics["processor_seconds_total"], self._messages
+        )
+        since = self._totals[-1 if keep else 0] if self._totals else totals
+        if keep:
+            self._totals.append(totals)
+        seconds = max(totals.now - since.now, 1.0)
+        online, in_voice = _count_users(runtime)
+        media = (each.resident_bytes for each in runtime.voice.health() if each.process.isdecimal())
+        lag_s = metrics["loop_lag_minute_seconds" if keep else "loop_lag_seconds"]
+        return StatisticsSample(
+            online=online,
+            messages=round((totals.messages - since.messages) * MINUTE_S / max(seconds, MINUTE_S)),
+            in_voice=in_voice,
+            # The sum falls when a worker is replaced.
+            busy_permille=round(max(totals.processor_s - since.processor_s, 0) * 1000 / seconds),
+            memory_bytes=int(metrics["resident_bytes"]) + sum(media),
+            free_bytes=free,
+            lag_ms=round(lag_s * 1000),
+        )
+
+
+def _count_users(runtime: Runtime) -> tuple[int, int]:
+    """Return the number of people who are connected to any worker, and of those in voice."""
+    online = in_voice = 0
+    for key, aggregate in runtime.aggregates.items():
+        if aggregate.snapshot is not None:
+            in_voice += len(aggregate.snapshot.voice_states)
+        elif aggregate.presences:
+            user = runtime.cached_user(key)
+            online += user is None or not user.bot
+    return online, in_voice

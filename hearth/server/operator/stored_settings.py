@@ -1,0 +1,204 @@
+"""Keeps the settings of this process equal to those that operators have stored in the console."""
+
+import asyncio
+import logging
+import secrets
+from collections.abc import Callable, Mapping
+from pathlib import Path
+from typing import Any
+
+import msgspec
+
+from hearth.config import Config
+from hearth.config.stored_settings import (
+    EDITABLE_SETTINGS,
+    RESTART_REQUIRED,
+    WRITE_ONLY_SETTINGS,
+    apply_stored,
+    find_redirected_secrets,
+    get_locked_settings,
+    get_setting,
+    get_setting_field,
+)
+from hearth.core.commits import Commit
+from hearth.core.encryption import NONCE_BYTES
+from hearth.core.errors import ApiError, invalid_form
+from hearth.core.operator.maintenance import SettingInfo, SettingList, StoredSettings
+from hearth.core.operator.stored_settings import decrypt_settings, encrypt_settings
+from hearth.runtime.runtime import Runtime
+from hearth.server.runtime_settings import build_runtime_settings
+
+logger = logging.getLogger(__name__)
+
+RETRY_DELAY_S = 5.0
+"""Pause after the stored settings could not be read."""
+
+_LIVE_FIELDS = (
+    "name", "scale", "registration", "application_creators", "applications_per_person",
+    "sticker_packs", "discovery", "media", "answer_s", "keep_deleted_s", "guests_check_voice",
+)  # fmt: skip
+"""The fields of `Settings` that follow a change at once."""
+
+_REPOSITORY_ENTRIES = {"backups", "files", "lost+found"}
+"""Names that a folder for backups may have in it."""
+
+ChangeHook = Callable[[Config, Config], None]
+"""Called with the settings before and after a change."""
+
+
+def get_live_settings(runtime: Runtime) -> "LiveSettings":
+    """Return the settings of a runtime that the server has opened."""
+    assert isinstance(runtime.operator.settings, LiveSettings)
+    return runtime.operator.settings
+
+
+class LiveSettings:
+    """The port `ServerSettings`. `base` are the settings of the file and the environment."""
+
+    def __init__(self, base: Config, runtime: Runtime) -> None:
+        self._base, self._runtime = base, runtime
+        self.config = base
+        """The settings as they are now."""
+        self.initial = base
+        """The settings with which this process has started."""
+        self.hooks: list[ChangeHook] = []
+        self._stored: dict[str, Any] = {}
+        self._errors: dict[str, str] = {}
+        self._revision = 0
+        self._lock = asyncio.Lock()
+
+    @classmethod
+    async def open(cls, base: Config, runtime: Runtime) -> "LiveSettings":
+        """Give the runtime its stored settings, and follow their changes."""
+        live = cls(base, runtime)
+        runtime.bus.subscribe(live._on_commit)
+        await live._read()
+        live.initial = live.config
+        runtime.settings.push_contact = build_runtime_settings(live.config, b"").push_contact
+        return live
+
+    async def catch_up(self) -> None:
+        """Apply a change that a worker has missed while it had no owner."""
+        while True:
+            try:
+                return await self._read()
+            except ApiError:  # The database is away.
+                await asyncio.sleep(RETRY_DELAY_S)
+
+    async def _read(self) -> None:
+        if (row := await self._runtime.metadata.stored_settings()) is not None:
+            self._apply(row)
+
+    def pending_restart(self) -> list[str]:
+        """Return the settings whose change needs a restart."""
+        now, first = self.config, self.initial
+        return [
+            name for name in RESTART_REQUIRED if get_setting(now, name) != get_setting(first, name)
+        ]
+
+    def show(self) -> SettingList:
+        fixed, shown = get_locked_settings(self._base), dict[str, SettingInfo]()
+        for name in EDITABLE_SETTINGS:
+            value = get_setting(self.config, name)
+            # An address in the file can have a token in it.
+            secret = name in WRITE_ONLY_SETTINGS or (name == "updates.url" and name in fixed)
+            shown[name] = SettingInfo(
+                value=value is not None if secret else msgspec.to_builtins(value, enc_hook=str),
+                default=get_setting_field(name).default,
+                secret=secret,
+                fixed=name in fixed,
+                stored=name in self._stored,
+                at_start=name in RESTART_REQUIRED,
+                fault=self._errors.get(name),
+            )
+        return SettingList(shown)
+
+    async def change(self, values: Mapping[str, Any]) -> None:
+        async with self._lock:
+            stored = {**self._stored, **values}
+            stored = {name: value for name, value in stored.items() if value is not None}
+            if errors := await asyncio.to_thread(self._validate, values, stored):
+                raise invalid_form(
+                    *((("values", name), "SETTING_INVALID", text) for name, text in errors.items())
+                )
+            key, nonce = self._runtime.settings.key, secrets.token_bytes(NONCE_BYTES)
+            content = encrypt_settings(key, stored, nonce)
+            row = StoredSettings(id=1, revision=self._revision + 1, content=content)
+            # Shielded: if the caller disappears, memory must still follow the disk.
+            await asyncio.shield(self._runtime.save([row]))
+
+    def _validate(self, values: Mapping[str, Any], stored: Mapping[str, Any]) -> dict[str, str]:
+        """Return the reason for each setting that keeps a change from being stored."""
+        after, found = apply_stored(self._base, stored)
+        given = {name for name, value in values.items() if value is not None}
+        # An earlier fault must not prevent other changes.
+        errors = {k: text for k, text in found.items() if k in given or k not in self._errors}
+        for name in given - set(EDITABLE_SETTINGS):
+            errors[name] = "The console cannot change this setting."
+        for name in given & get_locked_settings(self._base):
+            errors[name] = "The settings file or the environment decides this setting."
+        if not errors:
+            for name in find_redirected_secrets(self.config, after, values):
+                errors[name] = "Enter this again, because the place that gets it has changed."
+        if not errors and after.backups != self.config.backups:
+            errors = _validate_backups(self.config, after)
+        return errors
+
+    def _on_commit(self, commit: Commit) -> None:
+        if not commit.aggregate_id:
+            for entity in commit.save:
+                if isinstance(entity, StoredSettings):
+                    self._apply(entity)
+
+    def _apply(self, row: StoredSettings) -> None:
+        if row.revision <= self._revision:
+            return
+        before, settings = self.config, self._runtime.settings
+        if (stored := decrypt_settings(settings.key, row.content)) is None:
+            logger.warning("settings of the console are damaged and not used")
+        self._revision, self._stored = row.revision, stored or {}
+        self.config, self._errors = apply_stored(self._base, self._stored)
+        for name, text in self._errors.items():
+            logger.warning("setting of the console not used name=%s reason=%s", name, text)
+        fresh = build_runtime_settings(self.config, settings.key)
+        for name in _LIVE_FIELDS:
+            setattr(settings, name, getattr(fresh, name))
+        for hook in self.hooks:
+            try:
+                hook(before, self.config)
+            except Exception:
+                logger.exception("setting not applied")
+
+
+def _validate_backups(before: Config, after: Config) -> dict[str, str]:
+    """Return what is wrong with a new key or a new folder for backups."""
+    from hearth.store.backups.age import require_public_keys
+    from hearth.store.backups.errors import RepositoryError
+
+    try:
+        require_public_keys(after.backups.public_keys)
+    except RepositoryError:
+        return {"backups.public_keys": "The key has a typing error. Copy it again."}
+    destination = after.backups.place or ""
+    if not destination.startswith("/") or destination == before.backups.place:
+        return {}
+    fault = _validate_folder(Path(destination), after.server.data)
+    return {} if fault is None else {"backups.place": fault}
+
+
+def _validate_folder(folder: Path, data: Path) -> str | None:
+    """Return why the console cannot choose a folder: it must not touch other files."""
+    try:
+        folder = folder.resolve()
+        if folder.is_relative_to(data.resolve()):
+            return "Choose a folder outside of the data directory, best on another disk."
+        if not folder.exists():
+            if folder.parent.is_dir():
+                return None
+            return "The folder above this one does not exist. Check that the disk is mounted."
+        names = {each.name for each in folder.iterdir()} - {"lost+found"}
+        if not names or (names <= _REPOSITORY_ENTRIES and (folder / "backups/owner.json").exists()):
+            return None
+    except (OSError, RuntimeError, ValueError):
+        return "Hearth cannot open this folder. Choose one that its user may write to."
+    return "This folder has other files. Choose an empty folder or a new one."

@@ -1,0 +1,70 @@
+"""Runs a command of Hearth in a process of its own, with the settings of this server.
+
+The console uses this for work that a command does already, and that loads many modules.
+"""
+
+import asyncio
+import os
+import sys
+from contextlib import suppress
+from typing import BinaryIO, NamedTuple
+
+from hearth.config import Config, env_var_name
+from hearth.server.upgrades.installation import get_executable
+
+MAX_OUTPUT_BYTES = 1 << 20
+"""Bytes of each output that are read."""
+
+
+class SubcommandResult(NamedTuple):
+    """The exit code of a command, its output, and its error without the first word."""
+
+    code: int
+    output: bytes
+    error: str
+
+
+def build_command(config: Config, *args: str) -> list[str]:
+    """Return the command line of `hearth WORDS` for the data and the settings of this server."""
+    program, file = get_executable(), config.source.file
+    command = [str(program)] if program else [sys.executable, "-m", "hearth"]
+    command += [*args, "--data", str(config.server.data)]
+    return [*command, f"--config={file}"] if file else command
+
+
+async def run_command(
+    config: Config, *args: str, timeout_s: float, detached: bool = False
+) -> SubcommandResult:
+    """Run `hearth WORDS`. A command that `detached` this server is not killed when it stops."""
+    environment = dict(os.environ)
+    if "http.listen" in config.source.names:  # It may come from an option.
+        environment[env_var_name("http", "listen")] = ",".join(config.http.listen)
+    with _memory_file() as output, _memory_file() as errors:
+        process = await asyncio.create_subprocess_exec(
+            *build_command(config, *args),
+            stdin=asyncio.subprocess.DEVNULL,
+            stdout=output,
+            stderr=errors,
+            env=environment,
+        )
+        try:
+            async with asyncio.timeout(timeout_s):
+                code = await process.wait()
+        except TimeoutError:
+            detached = False
+            return SubcommandResult(
+                1, b"", f"The command has not ended after {timeout_s:.0f} seconds."
+            )
+        finally:
+            if process.returncode is None and not detached:
+                with suppress(ProcessLookupError):
+                    process.kill()
+        output.seek(0)
+        errors.seek(0)
+        error = errors.read(MAX_OUTPUT_BYTES).decode(errors="replace").strip()
+        return SubcommandResult(code, output.read(MAX_OUTPUT_BYTES), error.rpartition("Error: ")[2])
+
+
+def _memory_file() -> BinaryIO:
+    """Return a file in memory. It needs no disk, and unlike a pipe it outlasts this server."""
+    return os.fdopen(os.memfd_create("output"), "w+b")

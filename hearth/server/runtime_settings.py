@@ -1,0 +1,55 @@
+"""Derives the settings that operations need from those of the server."""
+
+from hearth.config import Config
+from hearth.core.messages.files.attachments import MediaLimits
+from hearth.runtime.settings import RuntimeSettings
+from hearth.server.notifications.push import get_push_contact
+
+
+def build_runtime_settings(config: Config, key: bytes) -> RuntimeSettings:
+    """Return the settings that operations need. `key` is the secret key of the server."""
+    return RuntimeSettings(
+        scale=config.limits.scale,
+        key=key,
+        name=config.server.name,
+        registration=config.registration.mode,
+        application_creators=config.applications.creators,
+        applications_per_person=config.applications.per_person,
+        sticker_packs=tuple(map(int, config.media.sticker_packs)),
+        discord_login=_discord_login(config),
+        discovery=config.discovery.enabled,
+        console=config.console.enabled,
+        data=config.server.data,
+        reserve_bytes=config.storage.reserve_bytes,
+        origin=_origin(config),
+        media=_media_limits(config),
+        push_contact=get_push_contact(config),
+        keep_deleted_s=config.moderation.keep_deleted_hours * 3600,
+        answer_s=config.interactions.answer_seconds,
+        guests_check_voice=config.voice.guests_check,
+    )
+
+
+def _origin(config: Config) -> str:
+    """Return the URL of this server, as far as the settings tell it."""
+    http = config.http
+    first = next((each for each in http.listen if each.rpartition(":")[2].isdecimal()), "")
+    scheme = "http" if config.tls.certificate is None else "https"
+    return http.public_url or f"{scheme}://{first or 'localhost'}"
+
+
+def _media_limits(config: Config) -> MediaLimits:
+    media = config.media
+    return MediaLimits(
+        file_bytes=media.file_bytes,
+        user_bytes_per_hour=media.user_bytes_per_hour,
+        user_bytes=media.user_bytes,
+        guild_bytes=media.guild_bytes,
+        allowed=media.allowed_types,
+        denied=media.denied_types,
+    )
+
+
+def _discord_login(config: Config) -> tuple[str, str] | None:
+    client_id, secret = config.imports.discord_client_id, config.imports.discord_client_secret
+    return (client_id, secret) if client_id and secret else None

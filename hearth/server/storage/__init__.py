@@ -1,0 +1,1 @@
+"""Startup and upkeep of the storage backends."""

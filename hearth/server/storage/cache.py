@@ -1,0 +1,118 @@
+"""Uses Valkey or Redis for counters and saved sessions, if the setting `counters` names one."""
+
+import asyncio
+import secrets
+import sys
+from collections.abc import AsyncGenerator
+from contextlib import asynccontextmanager
+from importlib.util import find_spec
+
+from hearth.config import Config
+from hearth.core.ports.cache import CacheEntry, SharedCache
+from hearth.core.ports.errors import (
+    StorageOpenError,
+    StorageUnavailableError,
+    StorageUnreachableError,
+)
+from hearth.net.gateway import saved_sessions
+from hearth.net.gateway.connection import Gateway
+from hearth.runtime.counters import CounterSaver
+from hearth.runtime.runtime import Runtime
+from hearth.store.health import StoreHealth
+from hearth.util.metrics import Metrics
+
+KNOWN_HOSTS_FILE = "counters.valkey"
+"""File with the hosts that this data directory has reached before."""
+
+
+@asynccontextmanager
+async def open_cache(
+    address: str | None, key: bytes, health: StoreHealth | None = None
+) -> AsyncGenerator[SharedCache | None]:
+    """Return the shelf at the address of the setting `counters`, if there is one."""
+    if address is None:
+        yield None
+        return
+    require_driver()
+    from hearth.store.cache.url import parse_valkey_url
+    from hearth.store.cache.valkey import ValkeyCache
+
+    cache = ValkeyCache(parse_valkey_url(address), key, health)
+    try:
+        yield cache
+    finally:
+        await cache.close()
+
+
+def require_driver() -> None:
+    """Raise `StorageOpenError` if the driver is not installed."""
+    if find_spec("redis") is None:
+        raise StorageOpenError(
+            "counters in section [storage] needs the package redis, which is not installed."
+            f" Install it: {sys.executable} -m pip install 'redis>=8.2'"
+        )
+
+
+async def probe_cache(address: str) -> None:
+    """Store a value and delete it again. Raises `StorageUnreachableError`, `StorageOpenError`."""
+    async with open_cache(address, secrets.token_bytes(32)) as cache:
+        assert cache is not None
+        try:
+            await cache.put("test", [CacheEntry(b"gone"), CacheEntry(b"name", b"value", 60.0)])
+            await cache.pop("test", b"name")
+        except StorageUnavailableError as error:
+            raise error.__cause__ or error from None
+
+
+async def check_cache(config: Config) -> None:
+    """Raise `StorageOpenError` if the setting is wrong.
+
+    Hosts that were reached before may be away.
+    """
+    address, marker = config.storage.counters, config.server.data / KNOWN_HOSTS_FILE
+    if address is None:
+        return
+    from hearth.store.cache.url import parse_valkey_url
+
+    hosts = ",".join(map(str, parse_valkey_url(address).hosts))
+    is_known = marker.exists() and marker.read_text().strip() == hosts
+    try:
+        await probe_cache(address)
+    except StorageUnreachableError as error:
+        if not is_known:
+            raise StorageOpenError(str(error)) from error
+    if not is_known:
+        await asyncio.to_thread(marker.write_text, hosts)
+
+
+def start_counter_sync(config: Config, runtime: Runtime, metrics: Metrics) -> StoreHealth:
+    """Continue the counts of earlier owners, and save them for later ones, in the background."""
+    health = StoreHealth()
+
+    async def sync() -> None:
+        async with open_cache(config.storage.counters, runtime.settings.key, health) as cache:
+            assert cache is not None
+            keeper = CounterSaver(runtime.counters, cache, runtime.clock)
+            text = "1 if the counters could not be saved in Valkey at the last attempt."
+            metrics.register(
+                "hearth_counters_away", "gauge", text, lambda: int(bool(keeper.last_error))
+            )
+            await keeper.run()
+
+    if config.storage.counters is not None:
+        runtime.tasks.start(sync(), name="counters")
+    return health
+
+
+async def save_sessions(config: Config, gateway: Gateway, worker: int) -> None:
+    """Save the sessions of a worker, because the whole server stops."""
+    async with open_cache(config.storage.counters, gateway.runtime.settings.key) as cache:
+        await saved_sessions.save(gateway, saved_sessions.path(config.server.data, worker), cache)
+
+
+async def restore_sessions(
+    config: Config, gateway: Gateway, find: saved_sessions.SessionFinder | None
+) -> None:
+    """Restore the sessions that all workers have saved. `find` asks the workers that run."""
+    async with open_cache(config.storage.counters, gateway.runtime.settings.key) as cache:
+        await saved_sessions.restore(gateway, saved_sessions.paths(config.server.data), cache, find)

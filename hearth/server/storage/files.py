@@ -1,0 +1,323 @@
+"""Opens the place of people's files: the disk, or a bucket."""
+
+import asyncio
+import logging
+from collections.abc import Awaitable, Callable
+from typing import TYPE_CHECKING
+
+from msgspec import Struct
+
+from hearth.config import Config
+from hearth.config.sections import StorageConfig
+from hearth.core.messages.files.blobs import BlobStore
+from hearth.core.ports.errors import (
+    StorageOpenError,
+    StorageUnavailableError,
+    StorageUnreachableError,
+)
+from hearth.store.files.disk import DiskBlobStore
+from hearth.store.files.dual_write import DualWriteBlobStore
+from hearth.store.known_addresses import KnownAddresses
+from hearth.store.metadata import SqlMetadataStore
+from hearth.store.transfer.file_state import (
+    DISK,
+    FileTransfer,
+    begin_transfer,
+    get_active_transfer,
+    get_prepared_transfer,
+)
+from hearth.store.upgrades.snapshot import SNAPSHOT_DIR
+from hearth.util.metrics import Metrics
+
+if TYPE_CHECKING:
+    from hearth.runtime.runtime import Runtime
+    from hearth.store.files.bucket import BucketLocation, S3Bucket
+    from hearth.store.files.s3 import S3BlobStore
+
+logger = logging.getLogger(__name__)
+
+STARTUP_TIMEOUT_S = 5.0
+"""Time for a known bucket to answer at the start. Afterwards the server starts without it."""
+
+
+class FileStorage(Struct, frozen=True):
+    """The files of a process: `current` is the place of the settings, `previous` that before a
+    move.
+    """
+
+    blobs: BlobStore
+    current: "DiskBlobStore | S3BlobStore"
+    previous: "DiskBlobStore | S3BlobStore | None" = None
+
+    @property
+    def bucket(self) -> "S3Bucket | None":
+        """The bucket of the settings, if they name one."""
+        return None if isinstance(self.current, DiskBlobStore) else self.current.bucket
+
+    def attach(self, runtime: "Runtime", storage: StorageConfig) -> None:
+        """Give a runtime what only a bucket has: data exports, alerts and signed addresses."""
+        current, blobs, previous = self.current, self.blobs, self.previous
+        if not isinstance(current, DiskBlobStore):
+            from hearth.server.operator.service_alerts import alert_reporter
+
+            runtime.exports.bucket = current.exports(runtime.settings.key)
+            for access, health in current.bucket.health.items():
+                health.connect(alert_reporter(runtime, f"bucket-{access}"))
+        # After a move, messages can still name uploads that are in the former bucket.
+        buckets = [
+            each for each in (current, previous) if not isinstance(each, DiskBlobStore | None)
+        ]
+        if not buckets:
+            return
+        s3 = buckets[0]
+        from hearth.store.files.presigned import S3DirectAccess
+
+        def has_all() -> bool:
+            moving = isinstance(blobs, DualWriteBlobStore) and blobs.is_transferring()
+            return s3.bucket.is_ready() and not moving
+
+        runtime.files.presigner = S3DirectAccess(
+            s3.bucket.location,
+            storage.s3_public_endpoint,
+            runtime.clock.wall,
+            s3.may_delete,
+            downloads=has_all if storage.direct_downloads and s3 is current else None,
+            uploads=storage.direct_uploads and s3 is current,
+            previous=buckets[1].bucket.location if buckets[1:] else None,
+        )
+
+
+async def open_files(
+    config: Config, metadata: SqlMetadataStore, wall: Callable[[], float], keep_until: float = 0.0
+) -> FileStorage:
+    """Return the files of a server. If the settings name a prepared place, begin the move to it.
+
+    A bucket keeps unused files until the Unix time `keep_until`, for the snapshot of another node.
+    Raises `StorageOpenError` if the settings name another place than the one that has the files.
+    """
+    data, storage = config.server.data, config.storage
+    transfer = get_active_transfer(data)
+    begins = transfer is None and (transfer := _requested_transfer(config)) is not None
+    previous = None if transfer is None else transfer.other(storage.files)
+    if transfer is not None and (previous is None or _lacks_key(storage)):
+        raise StorageOpenError(
+            f"The files of this server are moving from {transfer.source} to {transfer.target}. Name the"
+            " server's settings with --config. Until the move is finished, section [storage] needs"
+            " one of these places in files, and the key of the bucket."
+        )
+    if storage.files == DISK:
+        if transfer is None:
+            await _require_disk(config, metadata)
+        current = DiskBlobStore(data / "blobs", wall=wall, reserve_bytes=storage.reserve_bytes)
+    else:
+        current = await _open_bucket(
+            config, metadata, wall, keep_until, moving=transfer is not None
+        )
+    if previous is None:
+        return FileStorage(current, current)
+    old = _open_secondary(config, previous, metadata, wall, "tmp-former")
+    if begins:
+        begin_transfer(data)
+    return FileStorage(DualWriteBlobStore(current, old, data), current, old)
+
+
+def open_worker_files(
+    config: Config,
+    metadata: SqlMetadataStore,
+    wall: Callable[[], float],
+    temp_dir: str,
+    hold: Callable[[bytes], Awaitable[None]],
+) -> FileStorage:
+    """Return the files in a worker beside the owner, which alone deletes them."""
+    data, files = config.server.data, config.storage.files
+    current = _open_secondary(config, files, metadata, wall, temp_dir, hold)
+    transfer = get_active_transfer(data)
+    if transfer is None or (previous := transfer.other(files)) is None:
+        return FileStorage(current, current)
+    old = _open_secondary(config, previous, metadata, wall, f"{temp_dir}-former")
+    return FileStorage(DualWriteBlobStore(current, old, data), current, old)
+
+
+def start_file_transfer(config: Config, runtime: "Runtime") -> None:
+    """Finish the move of files in the background, if there is one."""
+    transfer = get_active_transfer(config.server.data)
+    if transfer is not None and (previous := transfer.other(config.storage.files)) is not None:
+        from hearth.server.storage.file_transfer import finish_file_transfer
+
+        runtime.tasks.start(finish_file_transfer(runtime, config, previous), name="file-move")
+
+
+def _requested_transfer(config: Config) -> FileTransfer | None:
+    """Return the prepared move if the settings name its target.
+
+    The nodes of a cluster cannot move: each of them knows only its own data directory.
+    """
+    transfer = get_prepared_transfer(config.server.data)
+    if (
+        transfer is None
+        or transfer.target != config.storage.files
+        or config.cluster.address is not None
+    ):
+        return None
+    from hearth.store.files.bucket_claim import read_bucket_claim
+
+    known = read_bucket_claim(config.server.data)
+    return transfer if transfer.source == (DISK if known is None else known.place) else None
+
+
+def _lacks_key(storage: StorageConfig) -> bool:
+    return storage.s3_key_id is None or storage.s3_secret is None
+
+
+async def _require_disk(config: Config, metadata: SqlMetadataStore) -> None:
+    """Raise `StorageOpenError` if the server has files in a bucket."""
+    data = config.server.data
+    if (data / "bucket").exists():
+        from hearth.store.files.bucket_claim import deactivate_bucket_claim, read_bucket_claim
+
+        known = read_bucket_claim(data)
+        if known is not None:
+            if await metadata.referenced_blobs(b"", 1):
+                raise _wrong_backend_error(known.place, DISK)
+            deactivate_bucket_claim(data)
+
+
+def _open_secondary(
+    config: Config,
+    backend: str,
+    metadata: SqlMetadataStore,
+    wall: Callable[[], float],
+    temp_dir: str,
+    hold: Callable[[bytes], Awaitable[None]] | None = None,
+) -> "DiskBlobStore | S3BlobStore":
+    """Return the files of a place, for a process that deletes none of them."""
+    data, storage = config.server.data, config.storage
+    reserve_bytes = storage.reserve_bytes
+    if backend == DISK:
+        return DiskBlobStore(
+            data / "blobs", wall=wall, reserve_bytes=reserve_bytes, temp_dir=temp_dir
+        )
+    from hearth.store.files.bucket import S3Bucket
+    from hearth.store.files.bucket_claim import BUCKET_STATE_DIR
+    from hearth.store.files.s3 import S3BlobStore
+
+    async def never() -> bool:
+        return False
+
+    return S3BlobStore(
+        S3Bucket(get_bucket_location(storage, backend)),
+        DiskBlobStore(data / "recent", wall=wall, reserve_bytes=reserve_bytes, temp_dir=temp_dir),
+        data / BUCKET_STATE_DIR,
+        metadata.referenced_blobs,
+        wall=wall,
+        may_delete=never,
+        cache_bytes=config.media.cache_bytes,
+        hold=hold,
+    )
+
+
+def register_bucket_metrics(metrics: Metrics, bucket: "S3Bucket") -> None:
+    """Show the requests to the bucket that has the files."""
+    metrics.register("hearth_bucket_requests_total", "counter", "Requests to the bucket for files.",
+                 lambda: bucket.requests)  # fmt: skip
+    metrics.register("hearth_bucket_failures_total", "counter",
+                 "Requests to the bucket that failed.", lambda: bucket.failures)  # fmt: skip
+    metrics.register("hearth_bucket_available", "gauge",
+                 "1 if the last request to the bucket succeeded.",
+                 lambda: int(bucket.fault is None))  # fmt: skip
+
+
+def get_bucket_location(storage: StorageConfig, files: str) -> "BucketLocation":
+    """Return a place such as `s3://bucket/prefix` with the key from the settings."""
+    from hearth.store.files.bucket import BucketLocation
+
+    if storage.s3_key_id is None or storage.s3_secret is None:
+        raise StorageOpenError(f"{files} needs s3_key_id and s3_secret in section [storage].")
+    bucket, _, prefix = files.removeprefix("s3://").partition("/")
+    endpoint = storage.s3_endpoint or f"https://s3.{storage.s3_region}.amazonaws.com"
+    return BucketLocation(
+        bucket, prefix, endpoint, storage.s3_region, storage.s3_key_id, storage.s3_secret
+    )
+
+
+async def _open_bucket(
+    config: Config,
+    metadata: SqlMetadataStore,
+    wall: Callable[[], float],
+    keep_until: float,
+    *,
+    moving: bool,
+) -> "S3BlobStore":
+    from hearth.store.files.bucket import S3Bucket
+    from hearth.store.files.bucket_claim import (
+        BUCKET_STATE_DIR,
+        claim_bucket,
+        get_or_create_claim,
+        read_bucket_claim,
+        save_bucket_claim,
+    )
+    from hearth.store.files.bucket_errors import classify_bucket_error
+    from hearth.store.files.s3 import S3BlobStore
+
+    data, storage = config.server.data, config.storage
+    known = read_bucket_claim(data)
+    is_new = not moving and (known is None or known.place != storage.files)
+    if is_new and await metadata.referenced_blobs(b"", 1):
+        raise _wrong_backend_error(DISK if known is None else known.place, storage.files)
+    claim = get_or_create_claim(data, storage.files)
+    bucket = S3Bucket(get_bucket_location(storage, storage.files))
+    addresses = KnownAddresses(data, storage)
+    owned: bool | None = None
+    try:
+        async with asyncio.timeout(None if is_new else STARTUP_TIMEOUT_S):
+            owned = await claim_bucket(bucket, claim.owner)
+    except (StorageUnavailableError, TimeoutError) as error:
+        fault = bucket.fault or classify_bucket_error(bucket.location, error)
+        # A server that used the bucket before starts without it: messages need no files.
+        if is_new or fault.stops_start:
+            raise StorageOpenError(f"{fault.text} {fault.todo}") from error
+        addresses.require_unchanged(
+            StorageUnreachableError(f"{fault.text} {fault.todo}", "s3_endpoint")
+        )
+        logger.warning("files cannot be opened until the bucket answers place=%s", storage.files)
+    else:
+        await asyncio.to_thread(addresses.record, "s3_endpoint")
+    if is_new:
+        save_bucket_claim(data, claim)
+
+    async def may_delete() -> bool:
+        nonlocal owned
+        if owned is None:
+            owned = await claim_bucket(bucket, claim.owner)
+        if not owned:
+            logger.warning(
+                "unused files not deleted, because another server owns the bucket; if it is gone,"
+                " stop this one and run: hearth files copy --to %s",
+                storage.files,
+            )
+        return owned
+
+    recent = DiskBlobStore(data / "recent", wall=wall, reserve_bytes=storage.reserve_bytes)
+    return S3BlobStore(
+        bucket,
+        recent,
+        data / BUCKET_STATE_DIR,
+        metadata.referenced_blobs,
+        wall=wall,
+        may_delete=may_delete,
+        # A rollback needs files that were deleted since.
+        keeps_all=lambda: wall() < keep_until or (data / SNAPSHOT_DIR).exists(),
+        cache_bytes=config.media.cache_bytes,
+    )
+
+
+def _wrong_backend_error(known: str, wanted: str) -> StorageOpenError:
+    where = "on the disk" if known == DISK else f"in {known}"
+    text = f"The files of this server are {where}, but files in section [storage] is {wanted}."
+    if wanted == DISK:
+        # This is the default, so the command may lack the server's settings.
+        text += " Name the server's settings with --config."
+        return StorageOpenError(
+            f"{text} To move the files to the disk: hearth files copy --to {wanted}"
+        )
+    return StorageOpenError(f"{text} Copy them first: hearth files copy --to {wanted}")

@@ -1,0 +1,1 @@
+"""HTTPS: certificate issuance and renewal, and the first-run setup page."""

@@ -1,0 +1,168 @@
+"""The owner's work around HTTPS: the ports for plain HTTP, renewals, and alerts about the end."""
+
+import asyncio
+import logging
+from typing import TYPE_CHECKING
+
+from hearth.actions.operator.alerts import clear_alert, raise_alert
+from hearth.config import Config
+from hearth.net.listeners import Listener, bind_sockets
+from hearth.net.rest.app import HttpApp, http_logger
+from hearth.net.rest.http_server import HttpServer
+from hearth.net.rest.https_redirect import PlainHttpApp
+from hearth.net.rest.trust_page import CA_FILE, TRUST_PATH, TrustPage
+from hearth.net.tls.certificate import CERTIFICATE_ALERT, ServerCertificate, expiry_text
+from hearth.net.tls.challenges import ChallengeResponder
+from hearth.runtime.runtime import Runtime
+from hearth.server.jobs import run_periodically
+from hearth.util.hosts import format_origin
+from hearth.util.tasks import BackgroundTasks
+
+if TYPE_CHECKING:
+    from hearth.server.cluster.tls import NodeTls
+    from hearth.server.tls.renewal import CertificateRenewer
+
+logger = logging.getLogger(__name__)
+
+FIRST_CERT_TIMEOUT_S = 30.0
+"""Maximum time that a server without a valid certificate waits for one before it says `ready`."""
+
+POLL_INTERVAL_S = 5.0
+"""Interval at which the end of a certificate from files is compared with the clock."""
+
+CLOSE_TIMEOUT_S = 1.0
+"""Time for requests by plain HTTP to finish when their ports close."""
+
+
+class PlainHttpListeners:
+    """Ports beside those of `listen`, on which `http` answers."""
+
+    def __init__(self, http: HttpServer, tasks: BackgroundTasks) -> None:
+        self._http, self._tasks = http, tasks
+        self._sweeps: asyncio.Task[None] | None = None
+        self.listeners: list[Listener] = []
+
+    async def open(self, address: str) -> bool:
+        """Listen on one more address. If that fails, log the reason and return False."""
+        try:
+            opened = [Listener(self._http, each, None) for each in bind_sockets([address], [])]
+            for listener in opened:
+                await listener.open()
+        except OSError as error:
+            logger.warning("no plain HTTP address=%s reason=%s", address, error.strerror)
+            return False
+        self.listeners += opened
+        if self._sweeps is None:
+            self._sweeps = self._tasks.start(run_periodically(1.0, self._http.sweep), name="plain")
+        return True
+
+    async def close(self) -> None:
+        """Close the ports and their connections."""
+        for listener in self.listeners:
+            listener.close()
+        self.listeners = []
+        if self._sweeps is not None:
+            self._sweeps.cancel()
+            self._http.pre_shutdown()
+            await self._http.shutdown(CLOSE_TIMEOUT_S)
+
+
+def _create_plain_listeners(
+    plain: PlainHttpApp, rest: HttpApp, main: HttpServer
+) -> PlainHttpListeners:
+    """Return ports on which `plain` answers. They share the limits of `main`."""
+    http = HttpServer(
+        plain.handle,
+        limiter=main.limiter,
+        head_timeout_s=main.head_timeout_s,
+        body_rate_bytes=main.body_rate_bytes,
+        request_factory=rest.create_request,
+        logger=http_logger,
+    )
+    return PlainHttpListeners(http, rest.runtime.tasks)
+
+
+class HttpsManager:
+    """Looks after the certificate of a server, if it has one. In a cluster, `node` shares it."""
+
+    def __init__(
+        self, config: Config, rest: HttpApp, http: HttpServer, node: "NodeTls | None"
+    ) -> None:
+        self._config, self._runtime, self._node = config, rest.runtime, node
+        self._challenges = ChallengeResponder(config.server.data)
+        plain = PlainHttpApp(rest, self._challenges)
+        self.ports = _create_plain_listeners(plain, rest, http)
+        self.setup_ports = _create_plain_listeners(plain, rest, http)
+        """The ports that only the setup page needs."""
+        self.renewer: CertificateRenewer | None = None
+        self.certificate: ServerCertificate | None = None
+        self._task: asyncio.Task[None] | None = None
+
+    async def open(self, certificate: ServerCertificate | None) -> None:
+        """Begin the work for the certificate of the listeners. Raises BadCertificate, OSError."""
+        config, runtime, node = self._config, self._runtime, self._node
+        self.certificate = certificate
+        if certificate is None:
+            await clear_alert(runtime, CERTIFICATE_ALERT)
+            return
+        if not config.tls.names:
+            self._task = runtime.tasks.start(
+                _watch_expiry(runtime, certificate), name="certificate-end"
+            )
+            return
+        # Only servers with names need these modules.
+        from hearth.server.tls.issuers import AcmeIssuer, LocalIssuer
+        from hearth.server.tls.renewal import CertificateRenewer
+
+        if node is None:
+            self._challenges.withdraw()
+            for address in config.tls.redirect:
+                await self.ports.open(address)
+        has_http = bool((node or self).ports.listeners)
+        issuer = (
+            LocalIssuer(config)
+            if config.tls.uses_local_ca
+            else AcmeIssuer(config, node or self._challenges, has_http=has_http)
+        )
+        self.renewer = CertificateRenewer(config, runtime, issuer, certificate.refresh)
+        self._task = runtime.tasks.start(self.renewer.run(node and node.share), name="renewal")
+
+    async def wait_for_certificate(self, stop: asyncio.Event) -> None:
+        """Wait until there is a valid certificate, a try has failed, or the server stops."""
+        if self.renewer is not None:
+            waits = [asyncio.create_task(each.wait()) for each in (self.renewer.attempted, stop)]
+            await asyncio.wait(
+                waits, timeout=FIRST_CERT_TIMEOUT_S, return_when=asyncio.FIRST_COMPLETED
+            )
+            for wait in waits:
+                wait.cancel()
+
+    async def close(self) -> None:
+        """End the work, and close the ports."""
+        if self._task is not None:
+            self._task.cancel()
+            await asyncio.wait([self._task])
+        await self.ports.close()
+        await self.setup_ports.close()
+
+
+def create_trust_page(config: Config) -> TrustPage:
+    """Return the help page for devices, which is empty unless the server has its own authority."""
+    tls, origin = config.tls, config.http.public_url or ""
+    if not tls.uses_local_ca:
+        return TrustPage()
+    ports = [int(each.rpartition(":")[2]) for each in tls.redirect]
+    base = format_origin("http", tls.names[0], ports[0]) if ports else origin
+    return TrustPage(config.server.data / CA_FILE, base + TRUST_PATH, origin)
+
+
+async def _watch_expiry(runtime: Runtime, certificate: ServerCertificate) -> None:
+    """Alert the operators while the end of a certificate from files is near."""
+    while True:
+        text = expiry_text(certificate.not_after, runtime.clock.wall())
+        if text is None:
+            await clear_alert(runtime, CERTIFICATE_ALERT)
+        else:
+            remedy = f"Renew {certificate.certificate}. Hearth loads the new file by itself."
+            await raise_alert(runtime, CERTIFICATE_ALERT, text, remedy)
+        await asyncio.sleep(POLL_INTERVAL_S)

@@ -1,0 +1,156 @@
+"""The two sources of a certificate for `names`: an authority with ACME, and the server's own."""
+
+import asyncio
+import logging
+import os
+import ssl
+from collections.abc import AsyncGenerator
+from contextlib import asynccontextmanager
+from urllib.parse import urlsplit
+
+import aiohttp
+from cryptography import x509
+
+from hearth import __version__
+from hearth.config import Config
+from hearth.net.rest.trust_page import CA_FILE
+from hearth.net.tls import x509_util
+from hearth.net.tls.acme import AcmeClient, AcmeError, ChallengeError
+from hearth.net.tls.challenges import HTTP_01, TLS_ALPN_01, ChallengePublisher
+from hearth.net.tls.local_ca import LocalCa, format_fingerprint
+from hearth.util.atomic_write import write_atomically
+
+logger = logging.getLogger(__name__)
+
+ACCOUNT_KEY_FILE = "tls/account.key"
+"""File in the data directory with the key of the ACME account."""
+
+REQUEST_TIMEOUT_S, ORDER_TIMEOUT_S = 30.0, 300.0
+"""Time for one request to the authority, and for all requests of one try."""
+
+
+class IssuanceError(Exception):
+    """No certificate came. The text says why, and `remedy` what the operator can do."""
+
+    def __init__(
+        self, text: str, remedy: str, *, validation: bool = False, wait_s: float = 0.0
+    ) -> None:
+        super().__init__(text)
+        self.remedy, self.validation, self.wait_s = remedy, validation, wait_s
+
+
+class LocalIssuer:
+    """The authority of this server, which is created at its first use. Raises BadCertificate."""
+
+    def __init__(self, config: Config) -> None:
+        self.hosts = config.tls.hosts
+        file = config.server.data / CA_FILE
+        self._authority = LocalCa.read(file) or LocalCa.create(file, self.hosts[0])
+        self.name = format_fingerprint(self._authority.certificate)
+        logger.info("own authority fingerprint=%s", self.name)
+
+    async def issue(self, old: x509.Certificate | None) -> tuple[bytes, bytes]:
+        """Return a new certificate and its key."""
+        return self._authority.issue(self.hosts)
+
+    async def window(self, certificate: x509.Certificate) -> tuple[float, float] | None:
+        """Return None: this authority has no wish for the time of a renewal."""
+        return None
+
+
+class AcmeIssuer:
+    """The authority of `acme_directory`. HTTP-01 is used only if the server `has_http`."""
+
+    def __init__(self, config: Config, challenges: ChallengePublisher, *, has_http: bool) -> None:
+        self.name = config.tls.acme_directory
+        self._host = urlsplit(self.name).hostname
+        self._config = config
+        self._challenges = challenges
+        self._challenge_types = [TLS_ALPN_01, HTTP_01] if has_http else [TLS_ALPN_01]
+        """The types of challenges, beginning with the one that worked last."""
+
+    async def issue(self, old: x509.Certificate | None) -> tuple[bytes, bytes]:
+        """Return a new chain of certificates and its key. Raises NotIssued."""
+        hosts = self._config.tls.names
+        errors: dict[str, ChallengeError] = {}
+        async with self._open_client() as acme:
+            for kind in self._challenge_types:
+                try:
+                    issued = await acme.order_certificate(hosts, kind, self._challenges, old)
+                except ChallengeError as error:
+                    errors[kind] = error
+                else:
+                    self._challenge_types.sort(key=lambda each: each != kind)
+                    logger.info("certificate issued challenge=%s", kind)
+                    return issued
+        details = "; ".join(dict.fromkeys(map(str, errors.values())))
+        raise IssuanceError(
+            f"The authority {self._host} could not verify this server: {details}.",
+            f"Check that {', '.join(hosts)} leads to this machine, also by IPv6 if it has such an"
+            " address. Open TCP port 443 or 80 in the firewall and the router.",
+            validation=True,
+        )
+
+    async def window(self, certificate: x509.Certificate) -> tuple[float, float] | None:
+        """Return when the authority wants a renewal, if it tells that. Raises NotIssued."""
+        async with self._open_client() as acme:
+            return await acme.get_renewal_window(certificate)
+
+    @asynccontextmanager
+    async def _open_client(self) -> AsyncGenerator[AcmeClient]:
+        """Return the client, and turn its errors into NotIssued."""
+        key, trust = await asyncio.to_thread(self._load_credentials)
+        try:
+            async with (
+                asyncio.timeout(ORDER_TIMEOUT_S),
+                aiohttp.ClientSession(
+                    connector=aiohttp.TCPConnector(ssl=trust),
+                    headers={"User-Agent": f"hearth/{__version__}"},
+                    timeout=aiohttp.ClientTimeout(total=REQUEST_TIMEOUT_S),
+                    proxy=self._config.outside.proxy,
+                ) as http,
+            ):
+                yield AcmeClient(http, self.name, key)
+        except AcmeError as error:
+            remedy = "Check names and acme_directory in section [tls]."
+            if error.kind in ("rateLimited", "serverInternal") or error.wait_s:
+                remedy = "Wait: Hearth tries again when the authority allows it."
+            text = f"The authority {self._host} refused: {str(error).rstrip('.')}."
+            raise IssuanceError(text, remedy, wait_s=error.wait_s) from None
+        except (aiohttp.ClientHttpProxyError, aiohttp.ClientProxyConnectionError):
+            raise IssuanceError(
+                f"The authority {self._host} cannot be reached through the proxy.",
+                "Check proxy in section [outside], and let the proxy connect to this host.",
+            ) from None
+        except (aiohttp.ClientError, TimeoutError) as error:
+            raise IssuanceError(
+                f"The authority {self._host} cannot be reached: {_describe_error(error)}.",
+                "Check that this machine can connect to the internet, and that its clock is right.",
+            ) from None
+
+    def _load_credentials(self) -> tuple[x509_util.PrivateKey, ssl.SSLContext]:
+        """Return the key of the account, and the authorities that the directory can have."""
+        root, file = self._config.tls.acme_root, self._config.server.data / ACCOUNT_KEY_FILE
+        try:
+            trust = ssl.create_default_context(cafile=root)
+        except OSError:
+            text = f"{root} cannot be read as a certificate."
+            raise IssuanceError(text, "Check acme_root in section [tls].") from None
+        try:
+            return x509_util.read_key(file.read_bytes()), trust
+        except (FileNotFoundError, ValueError):
+            # An account holds nothing that a new one lacks.
+            key = x509_util.generate_key()
+            write_atomically(file, x509_util.key_pem(key))
+            return key, trust
+
+
+def _describe_error(error: Exception) -> str:
+    """Return why a connection failed, in a few words."""
+    if isinstance(error, aiohttp.ClientSSLError):
+        return "its certificate is not trusted"
+    if isinstance(error, aiohttp.ClientConnectorDNSError):
+        return "its name was not found"
+    if isinstance(error, OSError) and error.errno:
+        return os.strerror(error.errno).lower()
+    return "no answer in time" if isinstance(error, TimeoutError) else "the connection broke"

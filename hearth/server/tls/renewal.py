@@ -1,0 +1,229 @@
+"""Gets the certificate for `names`, renews it in time, and alerts the operators if that fails."""
+
+import asyncio
+import logging
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
+from math import inf
+
+import msgspec
+from cryptography import x509
+
+from hearth.actions.operator.alerts import clear_alert, raise_alert
+from hearth.config import Config
+from hearth.config.derived import ISSUED_CERT_FILE
+from hearth.net.tls import x509_util
+from hearth.net.tls.certificate import CERTIFICATE_ALERT, expiry_text
+from hearth.net.tls.renewal import (
+    FAILURE_FILE,
+    MIN_RETRY_DELAY_S,
+    RenewalFailure,
+    read_failure,
+    renewal_time,
+    retry_delay,
+)
+from hearth.runtime.runtime import Runtime
+from hearth.server.tls.issuers import AcmeIssuer, IssuanceError, LocalIssuer
+from hearth.util.atomic_write import write_atomically
+
+logger = logging.getLogger(__name__)
+
+POLL_INTERVAL_S = 60.0
+"""Maximum time between two looks at the clock, which can jump."""
+
+RENEWAL_INFO_INTERVAL_S = 6 * 3600.0
+"""Interval at which the authority is asked when to renew."""
+
+MIN_RENEWAL_INTERVAL_S = 3600.0
+"""Pause after a renewal. Without it, a wrong clock would order certificates without end."""
+
+
+class CertificateRenewer:
+    """Keeps the file of the certificate valid. `reload` lets the listeners load it at once."""
+
+    def __init__(
+        self,
+        config: Config,
+        runtime: Runtime,
+        issuer: AcmeIssuer | LocalIssuer,
+        reload: Callable[[], None],
+    ) -> None:
+        self._data, self._hosts = config.server.data, config.tls.hosts
+        self._runtime, self._issuer, self._reload = runtime, issuer, reload
+        self._now, self._wall = runtime.clock.now, runtime.clock.wall
+        self._header = f"Issued by {issuer.name}\n".encode()
+        """The first line of the file. Another issuer in the settings needs a new certificate."""
+        self._certificate = self._read()
+        self._window: tuple[float, float] | None = None
+        self._window_refresh_at = self._retry_at = -inf
+        self.failure = read_failure(self._data)
+        if self.failure is not None:
+            # A restart often follows a repair, so it shortens the pause.
+            left_s = self.failure.wall + MIN_RETRY_DELAY_S - self._wall()
+            self._retry_at = self._now() + min(left_s, MIN_RETRY_DELAY_S)
+        self._waiters: list[asyncio.Future[RenewalFailure | None]] = []
+        """Operators who wait for a renewal before its time."""
+        self._requested = asyncio.Event()
+        self.attempted = asyncio.Event()
+        """Set once there is a valid certificate, or a try has failed."""
+
+    @property
+    def is_valid(self) -> bool:
+        """Whether clients get a certificate for all names that has not expired."""
+        certificate = self._certificate
+        return (
+            certificate is not None and certificate.not_valid_after_utc.timestamp() > self._wall()
+        )
+
+    @property
+    def age_s(self) -> float:
+        """The time since the certificate began to be valid. Infinite if there is no valid one."""
+        certificate = self._certificate if self.is_valid else None
+        return (
+            inf
+            if certificate is None
+            else self._wall() - certificate.not_valid_before_utc.timestamp()
+        )
+
+    @property
+    def next_attempt_at(self) -> float:
+        """The Unix time of the next order."""
+        return self._wall() + max(self._wait_s(), 0.0)
+
+    async def renew_now(self) -> RenewalFailure | None:
+        """Order a certificate before its time; return the failure, if there is one."""
+        self._waiters.append(waiter := asyncio.get_running_loop().create_future())
+        self._requested.set()
+        return await waiter
+
+    def reconfigure(self, config: Config) -> None:
+        """Let the own authority issue a certificate at once if `more_names` have changed."""
+        if isinstance(self._issuer, LocalIssuer) and config.tls.hosts != self._hosts:
+            self._hosts = self._issuer.hosts = config.tls.hosts
+            self._waiters.append(asyncio.get_running_loop().create_future())
+            self._requested.set()
+
+    async def run(self, share: Callable[[], Awaitable[None]] | None = None) -> None:
+        """Renew the certificate whenever that is due. `share` gives the files to other nodes."""
+        while True:
+            self._requested.clear()
+            try:
+                await self._poll()
+                if share is not None:
+                    await share()
+                delay_s = min(max(self._wait_s(), 0.0), POLL_INTERVAL_S)
+            except Exception:
+                logger.exception("look at the certificate failed")
+                delay_s = POLL_INTERVAL_S
+            self.attempted.set()
+            with suppress(TimeoutError):
+                async with asyncio.timeout(delay_s):
+                    await self._requested.wait()
+
+    async def _poll(self) -> None:
+        self._certificate = self._read()
+        if self.is_valid:
+            self.attempted.set()
+            await self._refresh_window()
+        if self._waiters:
+            hosts = self._hosts
+            await self._renew()
+            # If the names have changed meanwhile, the next look renews again.
+            while self._waiters and hosts == self._hosts:
+                if not (waiter := self._waiters.pop()).done():
+                    waiter.set_result(self.failure)
+        elif self._due_s() > 0:
+            self._clear_failure()  # It was about other names or another issuer.
+        elif self._wait_s() <= 0:
+            await self._renew()
+        await self._update_alert()
+
+    def _wait_s(self) -> float:
+        """Return the time until the next try."""
+        return max(self._due_s(), self._retry_at - self._now())
+
+    def _due_s(self) -> float:
+        """Return the time until a new certificate is needed."""
+        if (certificate := self._certificate) is None:
+            return 0.0
+        begin, end = (
+            certificate.not_valid_before_utc.timestamp(),
+            certificate.not_valid_after_utc.timestamp(),
+        )
+        return renewal_time(begin, end, self._window, certificate.serial_number) - self._wall()
+
+    def _clear_failure(self) -> None:
+        self.failure = None
+        with suppress(OSError):
+            (self._data / FAILURE_FILE).unlink()
+
+    def _read(self) -> x509.Certificate | None:
+        """Return the stored certificate if it is whole, and fits the settings."""
+        try:
+            pem = (self._data / ISSUED_CERT_FILE).read_bytes()
+            certificate, key = x509.load_pem_x509_certificate(pem), x509_util.read_key(pem)
+        except (OSError, ValueError):
+            return None
+        fits = pem.startswith(self._header) and {*x509_util.certificate_hosts(certificate)} == {
+            *self._hosts
+        }
+        return certificate if fits and certificate.public_key() == key.public_key() else None
+
+    async def _refresh_window(self) -> None:
+        """Learn when the authority wants a renewal. It asks for an early one before it revokes."""
+        if self._certificate is None or self._now() < self._window_refresh_at:
+            return
+        self._window_refresh_at = self._now() + RENEWAL_INFO_INTERVAL_S
+        try:
+            self._window = await self._issuer.window(self._certificate)
+        except (IssuanceError, OSError) as error:
+            logger.info("no time for the renewal reason=%s", error)
+
+    async def _renew(self) -> None:
+        try:
+            chain, key = await self._issuer.issue(self._certificate)
+            await asyncio.to_thread(
+                write_atomically, self._data / ISSUED_CERT_FILE, self._header + chain + key
+            )
+        except IssuanceError as error:
+            await self._fail(error)
+        except OSError as error:
+            text = f"The certificate cannot be stored in {self._data}: {error.strerror}."
+            await self._fail(IssuanceError(text, "Free some space, and check the permissions."))
+        except Exception:
+            logger.exception("renewal failed")
+            await self._fail(IssuanceError("An unexpected error occurred.", "The log has details."))
+        else:
+            self._reload()
+            certificate = self._certificate = x509.load_pem_x509_certificate(chain)
+            lifetime = certificate.not_valid_after_utc - certificate.not_valid_before_utc
+            self._retry_at = self._now() + min(MIN_RENEWAL_INTERVAL_S, lifetime.total_seconds() / 4)
+            self._window, self._window_refresh_at = None, -inf
+            self._clear_failure()
+
+    async def _fail(self, error: IssuanceError) -> None:
+        count = 1 if self.failure is None else self.failure.count + 1
+        delay_s = retry_delay(count, validation=error.validation, retry_after_s=error.wait_s)
+        failure = RenewalFailure(
+            str(error), error.remedy, count, self._wall(), delay_s, error.validation
+        )
+        with suppress(OSError):
+            await asyncio.to_thread(
+                write_atomically, self._data / FAILURE_FILE, msgspec.json.encode(failure)
+            )
+        self.failure, self._retry_at = failure, self._now() + delay_s
+        logger.warning("no new certificate retry_s=%d reason=%s", delay_s, error)
+
+    async def _update_alert(self) -> None:
+        """Tell the operators of a failure once the end is near."""
+        text = None
+        if self.failure is not None and self._certificate is None:
+            text = f"There is no certificate for {', '.join(self._hosts)}."
+        elif self.failure is not None and self._certificate is not None:
+            text = expiry_text(self._certificate.not_valid_after_utc, self._wall())
+            text = text and f"{text} Its renewal has failed."
+        if text is None or self.failure is None:
+            await clear_alert(self._runtime, CERTIFICATE_ALERT)
+        else:
+            remedy = f"{self.failure.remedy} `hearth doctor` shows the reason."
+            await raise_alert(self._runtime, CERTIFICATE_ALERT, text, remedy)

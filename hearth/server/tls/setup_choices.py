@@ -1,0 +1,127 @@
+"""The four ways to reach a server that its setup page offers, and the settings of each."""
+
+import json
+from collections.abc import Collection
+from typing import Literal
+from urllib.parse import urlsplit
+
+from hearth.config import Config
+from hearth.config.derived import SETUP_CHOICE_FILE, ConfigValues
+from hearth.config.reach import LETS_ENCRYPT
+from hearth.util.addresses import LOOPBACK, local_ipv4, wildcard_host
+from hearth.util.atomic_write import write_atomically
+from hearth.util.hosts import (
+    format_host_port,
+    is_private,
+    loopback_address,
+    normalize_host,
+    parse_ip,
+)
+from hearth.util.tcp_ports import PortConflict, check_port
+
+SetupMode = Literal["domain", "address", "home", "proxy"]
+
+FALLBACK_PORTS = range(8443, 8453)
+"""Ports for HTTPS in a home network, if the usual one cannot be used."""
+
+_FILE_HEADER = """\
+# The setup page of Hearth wrote these settings. Your own settings win over them.
+# Delete this file to make the server reachable from this machine only.
+"""
+
+
+class InvalidChoiceError(Exception):
+    """A choice that cannot work. The text is the name of the reason, which the page explains."""
+
+
+class SetupPlanner:
+    """The choices on this machine. The server itself has `own_ports` now, and will free them."""
+
+    def __init__(self, config: Config, own_ports: Collection[int]) -> None:
+        self._config, self._setup = config, config.setup
+        self._own_ports = own_ports
+        self._bind_host = config.setup.host or wildcard_host()
+
+    def check_port(self, port: int | None = None) -> PortConflict | None:
+        """Return why the server cannot have a port. The default is that for HTTPS."""
+        port = port or self._setup.https_port
+        return None if port in self._own_ports else check_port(self._bind_host, port)
+
+    def build_values(self, mode: SetupMode, raw_host: str) -> ConfigValues:
+        """Return the settings of a way, for the host that somebody typed. Raises Unfit."""
+        host, setup = self._validate_host(mode, raw_host), self._setup
+        if mode == "proxy":
+            return {
+                "http": {
+                    "listen": [format_host_port(LOOPBACK, setup.port)],
+                    "public_url": f"https://{host}",
+                    "trusted_proxies": [LOOPBACK, "::1"],
+                },
+                # Media cannot pass a proxy for HTTP.
+                "voice": {"udp": format_host_port(self._bind_host, setup.port)},
+            }
+        secure = [setup.https_port, *(FALLBACK_PORTS if mode == "home" else ())]
+        plain = [setup.http_port, *([setup.port] if mode == "home" else ())]
+        loopback = loopback_address(host) if mode == "home" else None
+        listen, redirect = (self._first_free(each, loopback) for each in (secure, plain))
+        if not listen:
+            raise InvalidChoiceError("port")
+        issuer = "own" if mode == "home" else "acme"
+        values: ConfigValues = {
+            "http": {"listen": listen},
+            "tls": {"names": [host], "issuer": issuer, "redirect": redirect},
+        }
+        if (
+            not loopback
+            and parse_ip(host) is not None
+            and host != (own := setup.host or local_ipv4())
+        ):
+            # The address is forwarded to this machine, so the media server cannot find it.
+            values["voice"] = {"addresses": [host, own]}
+        return values
+
+    def _first_free(self, ports: list[int], host: str | None) -> list[str]:
+        free = next((port for port in ports if self.check_port(port) is None), None)
+        return [] if free is None else [format_host_port(host or self._bind_host, free)]
+
+    def _validate_host(self, mode: SetupMode, raw_host: str) -> str:
+        text = raw_host.strip().removeprefix("https://").removeprefix("http://").removesuffix("/")
+        try:
+            host = normalize_host(text.removeprefix("[").removesuffix("]"))
+        except ValueError:
+            raise InvalidChoiceError(mode) from None
+        is_address = parse_ip(host) is not None
+        if mode == "home":
+            is_valid = is_private(host)
+        else:
+            is_valid = is_address if mode == "address" else not is_address and "." in host
+        if not is_valid:
+            raise InvalidChoiceError(mode)
+        # Private authorities can vouch for private hosts.
+        is_public = (
+            mode in ("domain", "address") and self._config.tls.acme_directory == LETS_ENCRYPT
+        )
+        if is_public and is_private(host):
+            raise InvalidChoiceError("private")
+        return host
+
+
+def store_choice(config: Config, values: ConfigValues) -> None:
+    """Keep the settings of a choice for all later starts. Raises OSError."""
+    lines = [_FILE_HEADER]
+    for section, table in values.items():
+        # TOML writes these texts and lists as JSON does.
+        lines += [f"[{section}]", *(f"{key} = {json.dumps(table[key])}" for key in table), ""]
+    write_atomically(config.server.data / SETUP_CHOICE_FILE, "\n".join(lines).encode())
+
+
+def infer_choice(config: Config) -> tuple[SetupMode, str] | None:
+    """Return the way and the host that these settings came from, or None before a choice."""
+    host = urlsplit(config.http.public_url or "").hostname
+    if host is None:
+        return None
+    if not config.tls.names:
+        return "proxy", host
+    if config.tls.uses_local_ca:
+        return "home", host
+    return "domain" if parse_ip(host) is None else "address", host

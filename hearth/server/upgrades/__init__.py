@@ -1,0 +1,1 @@
+"""Update checks, pre-migration snapshots and in-place restarts."""

@@ -1,0 +1,219 @@
+"""Looks for newer versions each day, and installs one when an operator asks for it."""
+
+import asyncio
+import logging
+import os
+import shutil
+from pathlib import Path
+
+from hearth import __version__
+from hearth.actions.operator.alerts import clear_alert, flush_alerts, raise_alert
+from hearth.config import Config
+from hearth.core.operator.maintenance import TaskFinding, UpdatesState
+from hearth.core.operator.versions import version_key
+from hearth.core.ports.errors import StorageOpenError
+from hearth.core.serialization import timestamp
+from hearth.net.outbound.policy import OutboundPolicy
+from hearth.net.outbound.releases import (
+    PolicyOrProxy,
+    ReleaseFetchError,
+    download_release,
+    fetch_latest_version,
+)
+from hearth.runtime.runtime import Runtime
+from hearth.server.backups.recovery import find_rollback_target
+from hearth.server.operator.stored_settings import LiveSettings
+from hearth.server.operator.subcommands import run_command
+from hearth.server.upgrades.installation import (
+    get_executable,
+    release_key,
+    release_url,
+    upgrade_instructions,
+)
+from hearth.server.upgrades.migration import DAY_S, expire_snapshot, format_update_notice
+from hearth.store.free_space import free_bytes
+from hearth.store.upgrades import snapshot
+from hearth.store.upgrades.metadata import known_schema
+
+logger = logging.getLogger(__name__)
+
+UPDATE_ALERT, OPT_IN_ALERT = "update", "update-off"
+
+DOWNLOAD_DIR = "release.part"
+"""Folder of the data directory that has a release until it is installed.
+
+Each start deletes it, so its name must be none that operators give their own folders.
+"""
+
+INSTALL_TIMEOUT_S = 900.0
+"""Time for `hearth upgrade` to verify and try a program, and to restart the server."""
+
+MIN_FREE_BYTES = 256 << 20
+"""Free space beyond the reserve that a download needs."""
+
+_ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64"}
+
+
+def get_release_route(config: Config) -> PolicyOrProxy:
+    """Return the way to the page of releases."""
+    outside = config.outside
+    if "updates.url" not in config.source.stored:
+        return outside.proxy
+    return OutboundPolicy(outside.allowed_hosts, proxy=outside.proxy)
+
+
+async def offer_checks(runtime: Runtime, url: str | None) -> None:
+    """Offer update checks at `url` by an alert that stays dismissed. None withdraws the offer."""
+    await flush_alerts(runtime)
+    if url is None:
+        await clear_alert(runtime, OPT_IN_ALERT)
+    elif runtime.alerts.loaded and OPT_IN_ALERT not in runtime.alerts.by_key:
+        text = "Update checks are off, so you will not hear about security fixes."
+        await raise_alert(
+            runtime, OPT_IN_ALERT, text, f"Turn them on, or set url in [updates] to {url}"
+        )
+
+
+class UpdateChecker:
+    """The newest release, as far as this server has heard of one."""
+
+    def __init__(self, live: LiveSettings, runtime: Runtime) -> None:
+        self._live, self._runtime = live, runtime
+        self._data = live.config.server.data
+        self._newer: str | None = None
+        self._failure: str | None = None
+        self._checked_at: str | None = None
+        self._previous: asyncio.Task[tuple[str | None, bool]] | None = None
+        self._lock = asyncio.Lock()
+        live.hooks.append(self._on_change)
+
+    async def run(self) -> None:
+        """Do the daily work until cancelled."""
+        await asyncio.to_thread(shutil.rmtree, self._data / DOWNLOAD_DIR, ignore_errors=True)
+        while True:
+            try:
+                wall = self._runtime.clock.wall()
+                await asyncio.to_thread(expire_snapshot, self._live.config, wall)
+                await self.check()
+            except Exception:
+                logger.exception("daily work for updates failed")
+            await asyncio.sleep(DAY_S)
+
+    async def check(self) -> list[TaskFinding]:
+        """Read the page of releases, and raise or clear the alert."""
+        async with self._lock:
+            config, runtime = self._live.config, self._runtime
+            await offer_checks(runtime, None if config.updates.url else release_url())
+            url, self._checked_at = config.updates.url, timestamp(runtime.wall_ms())
+            try:
+                newest = (
+                    __version__
+                    if url is None
+                    else await fetch_latest_version(url, get_release_route(config))
+                )
+            except ReleaseFetchError as error:
+                logger.warning("newest version unknown reason=%s", error)
+                self._failure = str(error)
+                return [TaskFinding("versions", "trouble", str(error), "Correct the address.")]
+            self._failure, self._newer = (
+                None,
+                newest if version_key(newest) > version_key(__version__) else None,
+            )
+            if self._newer is None:
+                await clear_alert(runtime, UPDATE_ALERT)
+            else:
+                await raise_alert(
+                    runtime, UPDATE_ALERT, format_update_notice(newest), upgrade_instructions()
+                )
+            return []
+
+    async def state(self) -> UpdatesState:
+        """Return what the last look found, and whether a rollback is possible."""
+        config = self._live.config
+        if self._previous is None:  # This reads two programs, so it is done once.
+            inspect = asyncio.to_thread(lambda: (_previous_version(), _can_roll_back(config)))
+            self._previous = self._runtime.tasks.start(inspect, name="previous")
+        (version, can_roll_back), until = await asyncio.shield(self._previous), None
+        since = None
+        upgrade = await asyncio.to_thread(snapshot.read_last_upgrade, self._data)
+        if version is None and upgrade is not None and upgrade.after == known_schema():
+            version, since = upgrade.version, timestamp(int(upgrade.wall * 1000))
+            until = timestamp(int((upgrade.wall + config.updates.snapshot_days * DAY_S) * 1000))
+        return UpdatesState(
+            looks=config.updates.url is not None,
+            suggested_url=release_url(),
+            looked_at=self._checked_at,
+            failure=self._failure,
+            newer=self._newer,
+            can_install=_can_install(config),
+            steps=upgrade_instructions(),
+            rollback_version=version,
+            rollback_until=until,
+            rollback_since=since,
+            can_roll_back=can_roll_back and version is not None,
+        )
+
+    async def install(self) -> list[TaskFinding]:
+        """Download the newer release, and let `hearth upgrade` verify it and restart the server."""
+        config, folder = self._live.config, self._data.absolute() / DOWNLOAD_DIR
+        if not _can_install(config):
+            return [
+                _error_finding(
+                    "This server cannot replace its own program.", upgrade_instructions()
+                )
+            ]
+        if self._newer is None or config.updates.url is None:
+            return [_error_finding("No newer version is known.", "Look for one first.")]
+        if free_bytes(self._data) < config.storage.reserve_bytes + MIN_FREE_BYTES:
+            return [_error_finding("The disk has no room for the download.", "Free some space.")]
+        machine = os.uname().machine
+        file = folder / f"hearth-{self._newer}-linux-{_ARCHITECTURES.get(machine, machine)}"
+        try:
+            await asyncio.to_thread(folder.mkdir, 0o700, exist_ok=True)
+            for each in (Path(f"{file}.minisig"), file):
+                await download_release(config.updates.url, get_release_route(config), each)
+            result = await run_command(
+                config, "upgrade", str(file), timeout_s=INSTALL_TIMEOUT_S, detached=True
+            )
+        except (ReleaseFetchError, OSError) as error:
+            return [_error_finding(str(error), "Try again later.")]
+        finally:
+            await asyncio.to_thread(shutil.rmtree, folder, ignore_errors=True)
+        # After a success, this process does not get here.
+        return [_error_finding(result.error or result.output.decode(errors="replace"))]
+
+    def _on_change(self, before: Config, after: Config) -> None:
+        if before.updates.url != after.updates.url:
+            self._newer = None
+            self._runtime.tasks.start(self.check(), name="updates")
+
+
+def _can_install(config: Config) -> bool:
+    """Return whether the server is one executable that may replace itself by a signed one."""
+    program = get_executable()
+    return (
+        program is not None
+        and config.cluster.address is None
+        and (config.updates.public_key or release_key()) is not None
+        and os.access(program.resolve().parent, os.W_OK)
+    )
+
+
+def _can_roll_back(config: Config) -> bool:
+    try:
+        find_rollback_target(config)
+    except StorageOpenError:
+        return False
+    return True
+
+
+def _previous_version() -> str | None:
+    """Return the version of the kept executable, if it can open the data as they are."""
+    from hearth.store.upgrades.executable import Executable
+
+    previous = None if (path := get_executable()) is None else Executable(path).previous()
+    return previous.version if previous is not None and known_schema() <= previous.schema else None
+
+
+def _error_finding(text: str, todo: str = "") -> TaskFinding:
+    return TaskFinding("versions", "trouble", text, todo)

@@ -1,0 +1,50 @@
+"""Waits for the processes of a killed server, which outlive their launcher for a moment."""
+
+import errno
+import logging
+import os
+import time
+
+from hearth.config import Config
+from hearth.net.listeners import INHERITED, bind_sockets, unlink_unix_sockets
+from hearth.store.lock import AlreadyRunningError, lock_directory
+
+logger = logging.getLogger(__name__)
+
+EXIT_TIMEOUT_S = 3.0
+"""Time for the processes of a killed server to end. A start that still finds them is refused."""
+
+POLL_INTERVAL_S = 0.02
+"""Interval of the looks at the data directory and the addresses."""
+
+
+def wait_for_orphans(config: Config) -> None:
+    """Return once the data directory and the addresses are free, or after `EXIT_TIMEOUT_S`.
+
+    A server that has stopped in order has removed its admin socket, and needs no wait.
+    """
+    if not os.path.exists(config.server.data / "admin.sock") or not _is_in_use(config):
+        return
+    logger.debug("waiting for the processes of an earlier server to end")
+    deadline = time.monotonic() + EXIT_TIMEOUT_S
+    while _is_in_use(config) and time.monotonic() < deadline:
+        time.sleep(POLL_INTERVAL_S)
+
+
+def _is_in_use(config: Config) -> bool:
+    """Return whether another process has the lock or an address. The start reports other errors."""
+    inherits = os.environ.get("LISTEN_PID") == str(os.getpid())
+    addresses = [each for each in config.http.listen if each != INHERITED]
+    if inherits and INHERITED not in config.http.listen:
+        addresses = []
+    try:
+        os.close(lock_directory(config.server.data))
+        opened = bind_sockets(addresses, [])
+    except AlreadyRunningError:
+        return True
+    except OSError as error:
+        return error.errno == errno.EADDRINUSE
+    unlink_unix_sockets(opened)
+    for each in opened:
+        each.close()
+    return False

@@ -1,0 +1,185 @@
+"""Replaces the launcher of several workers by a new version of the program.
+
+The process stays, so its workers and sockets stay too. The new launcher then replaces the workers
+one by one.
+"""
+
+import logging
+import os
+import socket
+import subprocess
+import sys
+import time
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from pathlib import Path
+
+import msgspec
+from msgspec import Struct
+from msgspec.structs import replace
+
+from hearth.server.upgrades.installation import get_executable
+
+logger = logging.getLogger(__name__)
+
+_HANDOVER_ENV, DRY_RUN_ENV = "_HEARTH_LEGACY", "_HEARTH_TRIAL"
+"""Environment variables for the new program. It tries a start first, to find errors."""
+
+DRY_RUN_TIMEOUT_S = 60.0
+"""Time for the new program to find errors."""
+
+POLL_INTERVAL_S = 0.2
+"""Interval at which the launcher looks whether it must stop meanwhile."""
+
+
+class WorkerProcess(Struct, frozen=True):
+    """A worker: its place, its number, and when it started, in monotonic seconds."""
+
+    place: int
+    number: int
+    began: float
+
+
+class SupervisorHandover(Struct):
+    """The workers and sockets that a launcher leaves to its successor. Sockets are descriptors."""
+
+    addresses: list[str]
+    sockets: list[list[int]]
+    """The sockets of each worker."""
+    passed: list[int]
+    """The sockets that Hearth itself has inherited."""
+    running: dict[int, WorkerProcess]
+    """The workers by process, with the places that all earlier versions understand."""
+    places: dict[int, int] = {}
+    """The real place of each process. Earlier versions do not tell."""
+
+
+class TopologyChangedError(Exception):
+    """The settings want other addresses or another number of workers than the old launcher has."""
+
+
+def read_handover(addresses: Sequence[str], count: int) -> SupervisorHandover | None:
+    """Return what the old launcher left, or None if there is none. Raises Changed."""
+    text = os.environ.pop(_HANDOVER_ENV, None)
+    if text is None:
+        return None
+    handover = msgspec.json.decode(text, type=SupervisorHandover)
+    if [*addresses] != handover.addresses or count != len(handover.sockets):
+        raise TopologyChangedError
+    return handover
+
+
+def is_successor() -> bool:
+    """Return whether this program replaces an old launcher."""
+    return _HANDOVER_ENV in os.environ
+
+
+def is_dry_run() -> bool:
+    """Return whether this program should only look for errors, and then exit."""
+    return DRY_RUN_ENV in os.environ
+
+
+def adopt_sockets(
+    handover: SupervisorHandover,
+) -> tuple[list[socket.socket], list[list[socket.socket]]]:
+    """Return the sockets that Hearth has inherited, and those of each worker."""
+    fds = {*handover.passed, *(fd for row in handover.sockets for fd in row)}
+    opened = {fd: socket.socket(fileno=fd) for fd in fds}
+    for each in opened.values():
+        each.set_inheritable(False)
+    inherited = [opened[fd] for fd in handover.passed]
+    return inherited, [[opened[fd] for fd in row] for row in handover.sockets]
+
+
+def adopt_workers(handover: SupervisorHandover, *, node: bool) -> dict[int, WorkerProcess]:
+    """Return the workers by process.
+
+    Outside of clusters, the owner of earlier versions had the first sockets. So the places of the
+    other workers were lower by one.
+    """
+    return {
+        pid: replace(
+            each, place=handover.places.get(pid, each.place + (each.place > 0 and not node))
+        )
+        for pid, each in handover.running.items()
+    }
+
+
+def build_handover(
+    addresses: Sequence[str],
+    sockets: Sequence[Sequence[socket.socket]],
+    inherited: Iterable[socket.socket],
+    workers: Mapping[int, WorkerProcess],
+    *,
+    node: bool,
+) -> SupervisorHandover:
+    """Return what a launcher leaves to its successor, which can also have an earlier version."""
+    return SupervisorHandover(
+        [*addresses],
+        [[each.fileno() for each in row] for row in sockets],
+        [each.fileno() for each in inherited],
+        {
+            pid: replace(each, place=each.place - (each.place > 1 and not node))
+            for pid, each in workers.items()
+        },
+        {pid: each.place for pid, each in workers.items()},
+    )
+
+
+def exec_successor(handover: SupervisorHandover, must_stop: Callable[[], bool]) -> None:
+    """Continue as the program that is now installed, with its settings.
+
+    Return only if that program cannot start, or if the server must stop.
+    """
+    command = own_command()
+    environment = {**os.environ, _HANDOVER_ENV: msgspec.json.encode(handover).decode()}
+    error = dry_run_error(environment, must_stop)
+    if must_stop():
+        return
+    if error is not None:
+        logger.error("workers not replaced reason=%s", error)
+        return
+    for row in handover.sockets:
+        for each in row:
+            os.set_inheritable(each, True)
+    logger.info("replacing workers count=%d", len(handover.sockets))
+    os.execve(command[0], command, environment)  # noqa: S606
+
+
+def own_command(program: Path | None = None) -> list[str]:
+    """Return the command that starts `program` or the installed one with this one's arguments."""
+    program = program or get_executable()  # Each version of it has a Python of its own.
+    return [str(program), *sys.argv[1:]] if program else [sys.executable, *sys.orig_argv[1:]]
+
+
+def dry_run_error(
+    environment: Mapping[str, str], must_stop: Callable[[], bool], program: Path | None = None
+) -> str | None:
+    """Return why `program` or the installed one cannot start, or None if it can."""
+    try:
+        return _dry_run(own_command(program), {**environment, DRY_RUN_ENV: "1"}, must_stop)
+    except OSError as error:
+        return str(error)
+
+
+def _dry_run(
+    command: Sequence[str], environment: Mapping[str, str], must_stop: Callable[[], bool]
+) -> str | None:
+    """Start the program, and let it look for errors. Return its error, or None."""
+    deadline = time.monotonic() + DRY_RUN_TIMEOUT_S
+    with subprocess.Popen(  # noqa: S603
+        command,
+        env=environment,
+        stdout=subprocess.DEVNULL,
+        stderr=subprocess.PIPE,
+        text=True,
+    ) as process:
+        while True:
+            try:
+                stderr = process.communicate(timeout=POLL_INTERVAL_S)[1]
+            except subprocess.TimeoutExpired:
+                if must_stop() or time.monotonic() > deadline:
+                    process.kill()
+                    process.communicate()
+                    return f"no answer within {DRY_RUN_TIMEOUT_S:.0f} s"
+            else:
+                return stderr.strip() if process.returncode else None

@@ -1,0 +1,249 @@
+"""Serves clients in a worker that owns nothing: it reads the stores, and asks the owner."""
+
+import asyncio
+import logging
+import os
+from collections.abc import Awaitable, Callable
+from contextlib import AsyncExitStack
+
+from hearth.config import Config
+from hearth.core.commits import Commit
+from hearth.core.ids import SnowflakeGenerator
+from hearth.core.messages.events import MessageAck, MessageCreate
+from hearth.core.messages.log import MessageLog
+from hearth.net.gateway.connection import Gateway
+from hearth.net.rest.app import HttpApp
+from hearth.net.voice.failover import resubmit_voice_states
+from hearth.net.voice.protocol import VoiceClientInfo
+from hearth.net.workers.call_recovery import BotCallRecovery
+from hearth.net.workers.follower import LeaderClient
+from hearth.net.workers.resync import ReplicaSync
+from hearth.net.workers.session_transfer import SessionTransfers
+from hearth.net.workers.voice_relay import VOICE_SOCKET, LeaderVoiceRelay, encode_preamble
+from hearth.runtime.bus import MemoryBus
+from hearth.runtime.caches.read_states import FLUSH_DELAY_S, ReadStateBuffer
+from hearth.runtime.runtime import Runtime
+from hearth.server.gifs import start_gifs
+from hearth.server.jobs import run_periodically, start_sweeps
+from hearth.server.metrics import register_worker_metrics
+from hearth.server.operator.stored_settings import LiveSettings, get_live_settings
+from hearth.server.run import (
+    LEADER_SOCKET,
+    ServerHooks,
+    StopSignal,
+    create_http_server,
+    create_listeners,
+    drain_requests,
+    load_certificate,
+    raise_open_file_limit,
+)
+from hearth.server.runtime_settings import build_runtime_settings
+from hearth.server.storage.cache import save_sessions
+from hearth.server.storage.files import open_worker_files
+from hearth.server.storage.retry import connect_with_retry
+from hearth.server.workers.media_handover import MEDIA_SOCKET, media_handover
+from hearth.server.workers.supervisor import Worker
+from hearth.store.files.disk import DiskBlobStore
+from hearth.store.images.pool import ImagePool
+from hearth.store.messages.reader import ReadOnlyLog
+from hearth.store.metadata.backends import open_metadata_readonly
+from hearth.store.secret_key import load_secret_key
+from hearth.store.sql.migrate import load_migrations
+from hearth.store.transfer.file_state import lock_backend
+from hearth.util.clock import SystemClock
+from hearth.util.metrics import Metrics
+from hearth.util.tasks import BackgroundTasks
+
+logger = logging.getLogger(__name__)
+
+VOICE_GRACE_S = 5.0
+"""Time for a new owner to learn the voice states that go on, and for callers to join again."""
+
+
+async def serve_worker(config: Config, worker: Worker) -> None:
+    """Serve clients until SIGTERM, or until the launcher ends."""
+    raise_open_file_limit()
+    data, number = config.server.data, worker.number
+    async with AsyncExitStack() as stack:
+        leader = LeaderClient(
+            data / LEADER_SOCKET, number, len(load_migrations()), MemoryBus(), BackgroundTasks()
+        )
+        await leader.connect()
+        stack.push_async_callback(leader.close)
+        log = ReadOnlyLog(data / "messages", config.storage.map_size_bytes, leader.report_damaged)
+        stack.push_async_callback(log.close)
+        runtime = await open_worker_runtime(stack, config, leader, log)
+        config = get_live_settings(runtime).config
+        # An idle worker would keep the file from before a compaction on the disk.
+        runtime.tasks.start(run_periodically(1.0, log.refresh), name="log-refresh")
+        services = WorkerServices(config, worker, runtime, leader, number)
+        gateway = services.gateway
+
+        async def resume_calls() -> None:
+            # An owner that ends in order saves the voice states, and they may have changed since.
+            if leader.has_crashed and leader.gap().complete:
+                await resubmit_voice_states(gateway)
+
+        services.failover_hooks.append(resume_calls)
+        # Until now, signals end this process at once: it has no clients yet.
+        stop = StopSignal(worker)
+        listeners = await create_listeners(
+            config, services.http, load_certificate(config, runtime.tasks), worker
+        )
+        worker.signal_ready()
+        logger.info("ready worker=%d listeners=%d pid=%d", number, len(listeners), os.getpid())
+
+        await stop.wait()
+        logger.info("draining worker=%d connections=%d", number, len(gateway.connections))
+        await drain_requests(services.http, services.rest, listeners, stop)
+        gateway.closing = True
+        is_full_shutdown = not stop.is_worker_only and await leader.wait_for_shutdown()
+        if not is_full_shutdown:
+            await services.transfers.hand_over_all(leader.hand_over)
+        await gateway.close()
+        if is_full_shutdown:
+            await save_sessions(config, gateway, number)
+
+
+class WorkerServices:
+    """The gateway and the HTTP API of a worker. Sessions move to it by its `number`."""
+
+    def __init__(
+        self, config: Config, worker: Worker, runtime: Runtime, leader: LeaderClient, number: int
+    ) -> None:
+        metrics = self.metrics = Metrics()
+        gateway = self.gateway = Gateway(runtime, scale=config.limits.scale)
+        live = get_live_settings(runtime)
+        live.hooks.append(lambda before, now: gateway.rescale(now.limits.scale))
+        self.transfers = leader.transfers = SessionTransfers(gateway, number, leader)
+        BotCallRecovery(gateway, leader.find_session)
+        self.failover_hooks: list[Callable[[], Awaitable[None]]] = []
+        """Awaited when this worker has an owner again, before it compares its copies."""
+        leader.metrics, leader.revoke = metrics.render, runtime.tokens.apply_commit
+        runtime.activity.hooks.append(leader.report_lost_client)
+        # The owner counts all calls.
+        server_hooks = ServerHooks(
+            lambda caller: None, leader.unready_reason, leader.collect_metrics
+        )
+        self.rest, self.http = create_http_server(
+            config, runtime, gateway, metrics, server_hooks, worker
+        )
+        register_worker_metrics(metrics, runtime, gateway, self.http, worker)
+        self.http.media = media_handover(config.server.data / MEDIA_SOCKET)
+        replicas = ReplicaSync(runtime, gateway, leader, VOICE_GRACE_S)
+
+        async def on_failover() -> None:
+            for hook in self.failover_hooks:
+                await hook()
+            runtime.tasks.start(live.catch_up(), name="settings")
+            await replicas.resync()
+            _apply_leader_info(leader, runtime, gateway, self.rest, config)
+
+        def evict_idle() -> None:
+            before = set(runtime.aggregates)
+            runtime.evict_idle(gateway.is_in_use)
+            leader.unfollow(before - set(runtime.aggregates))
+
+        _apply_leader_info(leader, runtime, gateway, self.rest, config)
+        leader.follow(on_failover)
+        start_sweeps(runtime, gateway, self.http, evict_idle)
+
+
+def _apply_leader_info(
+    leader: LeaderClient, runtime: Runtime, gateway: Gateway, rest: HttpApp, config: Config
+) -> None:
+    """Use what the owner told at its start."""
+    info = leader.info
+    runtime.settings.origin, gateway.has_voice = info.origin, info.has_voice
+
+    def relay(
+        transport: asyncio.Transport, client: VoiceClientInfo, on_close: Callable[[], None]
+    ) -> asyncio.Protocol:
+        path = config.server.data / VOICE_SOCKET
+        return LeaderVoiceRelay(transport, path, encode_preamble(client), on_close)
+
+    if config.cluster.address is None:  # In a cluster, rooms are not in the owner.
+        rest.voice = relay if info.has_voice else None
+    rest.same_address = config.voice.same_address
+    rest.voice_ip = next((ip for ip in config.voice.addresses if "." in ip), "")
+
+
+async def open_worker_runtime(
+    stack: AsyncExitStack, config: Config, leader: LeaderClient, log: MessageLog
+) -> Runtime:
+    """Return the runtime of a worker whose owner has opened the stores. `stack` closes them."""
+    data, clock, number = config.server.data, SystemClock(), leader.number
+    metadata = await connect_with_retry(
+        lambda: open_metadata_readonly(data, config.storage.metadata)
+    )
+    stack.push_async_callback(metadata.close)
+    stack.push_async_callback(leader.tasks.close)
+    draft, reserve_bytes = f"tmp-{number}", config.storage.reserve_bytes
+    stack.callback(os.close, lock_backend(data, config.storage.files))
+    files = open_worker_files(config, metadata, clock.wall, draft, leader.retain_blob)
+    blobs = files.blobs
+    stack.push_async_callback(blobs.close)
+    cache = DiskBlobStore(
+        data / "cache", wall=clock.wall, reserve_bytes=reserve_bytes, temp_dir=draft
+    )
+    stack.push_async_callback(cache.close)
+    images = ImagePool(
+        blobs, cache, data / f"drafts-{number}", config.media.cache_bytes, reserve_bytes
+    )
+    stack.push_async_callback(images.close)
+    runtime = Runtime(
+        metadata=metadata,
+        log=log,
+        blobs=blobs,
+        images=images,
+        bus=leader.bus,
+        placement=leader,
+        clock=clock,
+        ids=SnowflakeGenerator(number),
+        tasks=leader.tasks,
+        settings=build_runtime_settings(config, await asyncio.to_thread(load_secret_key, data)),
+    )
+    files.attach(runtime, config.storage)
+    runtime.read_states = _RemoteReadStates(runtime, leader)
+    runtime.operator.settings = await LiveSettings.open(config, runtime)
+    start_gifs(runtime)
+    return runtime
+
+
+class _RemoteReadStates(ReadStateBuffer):
+    """The read marks and mentions that the owner may not have written yet."""
+
+    def __init__(self, runtime: Runtime, leader: LeaderClient) -> None:
+        super().__init__(runtime.metadata, runtime.tasks)
+        self._leader = leader
+        self._now = runtime.clock.now
+        self._acked_at: dict[int, float] = {}
+        """When each user last read something, in monotonic seconds."""
+        self._mentions = self._counted = 0
+        """The number of messages with mentions, and of those that the owner has counted."""
+        runtime.bus.subscribe(self._apply_commit)
+
+    def _apply_commit(self, commit: Commit) -> None:
+        for event in commit.events:
+            if isinstance(event, MessageAck):
+                self._acked_at.pop(event.user, None)
+                self._acked_at[event.user] = self._now()
+            elif type(event) is MessageCreate:
+                # Each message in a private channel counts as a mention.
+                self._mentions += (
+                    event.has_mentions or event.message.channel_id == commit.aggregate_id
+                )
+        while (
+            self._acked_at and self._now() - next(iter(self._acked_at.values())) > 2 * FLUSH_DELAY_S
+        ):
+            del self._acked_at[next(iter(self._acked_at))]
+
+    def has_unwritten(self, user_id: int) -> bool:
+        """Return whether SQL may lack a mark or a mention of this user."""
+        return user_id in self._acked_at or self._counted < self._mentions
+
+    async def flush(self) -> None:
+        """Let the owner write all marks and mentions."""
+        mentions = self._mentions
+        await self._leader.flush()
+        self._counted = mentions

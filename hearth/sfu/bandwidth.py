@@ -1,0 +1,238 @@
+"""An estimate of each viewer's bandwidth, from its reports and from trials. Pure.
+
+A browser reports how much it can receive (REMB). This value follows what is sent and rises slowly:
+a low value means nothing, a falling one means that too much was sent. New viewers are therefore
+assumed to have much bandwidth, and the estimate falls within two seconds if they do not.
+
+Before more is sent again, it is tried with padding (a probe), so that no picture breaks.
+
+Some networks lose a share of all packets, whatever the bitrate. Losses are therefore counted over
+all streams, and must be more than chance explains. Such a network neither lowers the estimate nor
+prevents probes.
+"""
+
+import math
+from typing import NamedTuple
+
+INITIAL_BITRATE = 2_500_000.0
+"""Assumed bits/s of new viewers."""
+
+MIN_BITRATE, MAX_BITRATE = 150_000.0, 50_000_000.0
+
+_GROWTH = 1.08
+"""Growth of the estimate per second without trouble, up to half more than what is sent."""
+
+_LOSS_HIGH, _LOSS_LOW = 0.10, 0.02
+_LOSS_SEVERE = 0.25
+"""With losses above this share, the packets that arrive show the bandwidth."""
+
+_LOSS_SIGMAS = 2.0
+"""Losses count as too high if they exceed the limit by this many standard deviations, because one
+report covers few packets."""
+
+_REPORT_TTL_S = 2.5
+"""How long a report of losses counts."""
+
+_FIRST_REPORT, _MAX_REPORTED = 30, 10_000
+"""Assumed packets in the first report of a stream, and the maximum in any other."""
+
+_REMB_TTL_S = 3.0
+"""How long a REMB value counts."""
+
+_MAX_QUEUE_DELAY_S = 0.2
+"""Packets that take this much longer than the fastest ones wait in a queue: too much is sent."""
+
+_MIN_RTT_TTL_S = 30.0
+"""How long the fastest round trip is remembered. The route may change."""
+
+_PROBE_BACKOFF_S = (3.0, 6.0, 12.0, 24.0)
+"""Time without probes after the first trouble, after the second in a row, and so on."""
+
+_BACKOFF_RESET_S = 60.0
+
+PROBE_DURATION_S = 2.0
+"""Length of a probe. Reports come once a second."""
+
+_MARGIN = 1.05
+"""A probe tries a little more than needed, because bitrates vary."""
+
+_REPORT_LAG_S = 1.5
+"""How long reports still describe the time before a change."""
+
+_PROBE_NACK_ALLOWANCE = 6
+"""Requests for lost packets that end a probe, besides twice the usual number."""
+
+_PADDING_STEPS = (0.2, 0.4, 0.7, 1.0)
+"""The padding of a probe grows in these steps."""
+
+
+class BandwidthProbe(NamedTuple):
+    """A trial that sends more than there is to show."""
+
+    target: float
+    """Total bits/s."""
+    began: float
+    ends: float
+
+
+class BandwidthEstimator:
+    """The bandwidth of one viewer in bits/s. Call `update` about once a second."""
+
+    def __init__(self) -> None:
+        self.estimate = INITIAL_BITRATE
+        self.rate = 0.0
+        """bits/s of the shown video. Set by the caller."""
+        self.next_bitrate = 0.0
+        """bits/s that the next better layer needs, or 0. Set by the caller."""
+        self.probe: BandwidthProbe | None = None
+        self.needs_update = False
+        """Whether a report shows far too many losses: call `update` at once."""
+        self._remb: tuple[float, float] | None = None
+        self._remb_fell = False
+        self._highest: dict[int, int] = {}
+        """SSRC → the sequence number at which its last report ended."""
+        self._reported: list[tuple[float, float, float]] = []
+        """Per look: the time, and the lost and total packets in new reports."""
+        self._lost = self._expected = 0.0
+        self._rtts: list[tuple[float, float]] = []
+        self._nacks = 0
+        self._nack_rate = 0.0
+        """Requests for lost packets per second outside of probes."""
+        self._nack_limit = 0.0
+        """Requests for lost packets that end the current probe."""
+        self._previous_next_bitrate = 0.0
+        """`next_bitrate` at the last look. Bitrates of new streams jump."""
+        self._queued = 0
+        """Successive reports that show a queue."""
+        self._updated_at: float | None = None
+        self._backoff_until = float("-inf")
+        self._ignore_until = float("-inf")
+        """Until this time, reports describe the past."""
+        self._congestion_count = 0
+        self._congested_at = float("-inf")
+
+    def on_remb(self, bitrate: float, now: float) -> None:
+        """Note what the browser says that it can receive."""
+        if self._remb is not None and bitrate < 0.97 * self._remb[0]:
+            self._remb_fell = True
+            self.needs_update = self.needs_update or bitrate < 0.9 * self.rate
+        self._remb = (bitrate, now)
+
+    def on_loss(self, ssrc: int, fraction: float, highest: int) -> None:
+        """Note the share of lost packets since the last report of a stream.
+
+        The report ends at the extended sequence number `highest`.
+        """
+        before = self._highest.get(ssrc)
+        expected = _FIRST_REPORT if before is None else (highest - before) & 0xFFFFFFFF
+        if expected >= 1 << 31:
+            return
+        self._highest[ssrc] = highest
+        expected = min(expected, _MAX_REPORTED)
+        self._lost += fraction * expected
+        self._expected += expected
+        self.needs_update = self.needs_update or fraction > _LOSS_SEVERE
+
+    def on_rtt(self, seconds: float, now: float) -> None:
+        """Note a round trip."""
+        self._rtts = [(rtt, at) for rtt, at in self._rtts[-40:] if now - at < _MIN_RTT_TTL_S]
+        self._rtts.append((seconds, now))
+        fastest = min(rtt for rtt, _ in self._rtts)
+        self._queued = self._queued + 1 if seconds - fastest > _MAX_QUEUE_DELAY_S else 0
+
+    def on_nack(self, packets: int) -> None:
+        """Note requests for lost packets. They are the first sign that a probe sends too much."""
+        self._nacks += packets
+        self.needs_update = self.needs_update or self._has_too_many_nacks
+
+    def update(self, now: float) -> float:
+        """Return the estimate, updated by all reports."""
+        elapsed = 0.0 if self._updated_at is None else min(now - self._updated_at, 2.0)
+        self._updated_at = now
+        loss, by_chance = self._losses(now)
+        remb = (
+            self._remb[0] if self._remb is not None and now - self._remb[1] < _REMB_TTL_S else None
+        )
+        fell, self._remb_fell, self.needs_update = self._remb_fell, False, False
+        sent = self.rate if self.probe is None else max(self.rate, self.probe.target)
+        if self.probe is None:
+            self._nack_rate += (self._nacks - elapsed * self._nack_rate) / 2
+            self._nacks = 0
+        if now < self._ignore_until:
+            self._reported.clear()
+            self._queued = 0
+        elif self._has_too_many_nacks:
+            self._back_off(self.estimate, now)
+        elif loss > _LOSS_HIGH and not by_chance:
+            delivered = 1 - (loss if loss > _LOSS_SEVERE else loss / 2)
+            self._back_off(min(self.estimate, sent or self.estimate) * delivered, now)
+        elif remb is not None and fell and sent > MIN_BITRATE and remb < 0.9 * sent:
+            self._back_off(remb, now)
+        elif self._queued >= 2:
+            self._back_off(0.85 * min(self.estimate, sent or self.estimate), now)
+        elif self.probe is not None:
+            if now >= self.probe.ends + _REPORT_LAG_S:
+                self.estimate = max(self.estimate, self.probe.target)
+                self.probe = None
+                self._nacks = 0
+        elif now >= self._backoff_until:
+            if loss < _LOSS_LOW:
+                grown = min(self.estimate * _GROWTH**elapsed, 1.5 * self.rate)
+                self.estimate = min(MAX_BITRATE, max(self.estimate, grown, remb or 0.0))
+            self._maybe_probe(now)
+        if now - self._congested_at > _BACKOFF_RESET_S:
+            self._congestion_count = 0
+        return self.estimate
+
+    @property
+    def is_probing(self) -> bool:
+        """Whether a probe is running or waits for its last reports."""
+        return self.probe is not None
+
+    def padding(self, now: float) -> float:
+        """Return the bits/s of padding to send now."""
+        probe = self.probe
+        if probe is None or now >= probe.ends:
+            return 0.0
+        step = int((now - probe.began) / PROBE_DURATION_S * len(_PADDING_STEPS))
+        return max(0.0, probe.target - self.rate) * _PADDING_STEPS[step]
+
+    @property
+    def _has_too_many_nacks(self) -> bool:
+        return self.probe is not None and self._nacks > self._nack_limit
+
+    def _losses(self, now: float) -> tuple[float, bool]:
+        """Return the recent share of lost packets, and whether chance explains it."""
+        self._reported = [each for each in self._reported if now - each[0] < _REPORT_TTL_S]
+        self._reported.append((now, self._lost, self._expected))
+        self._lost = self._expected = 0.0
+        lost = sum(each[1] for each in self._reported)
+        expected = sum(each[2] for each in self._reported)
+        high = _LOSS_HIGH * expected
+        return lost / expected if expected else 0.0, lost <= high + _LOSS_SIGMAS * math.sqrt(high)
+
+    def _maybe_probe(self, now: float) -> None:
+        if (
+            self.estimate < min(self.next_bitrate, self._previous_next_bitrate)
+            and self.next_bitrate <= MAX_BITRATE
+        ):
+            self.probe = BandwidthProbe(
+                min(_MARGIN * self.next_bitrate, MAX_BITRATE), now, now + PROBE_DURATION_S
+            )
+            self._nack_limit = (
+                _PROBE_NACK_ALLOWANCE + 2 * (PROBE_DURATION_S + _REPORT_LAG_S) * self._nack_rate
+            )
+        self._previous_next_bitrate = self.next_bitrate
+
+    def _back_off(self, estimate: float, now: float) -> None:
+        self.probe = None
+        self.estimate = max(MIN_BITRATE, min(self.estimate, estimate))
+        if now - self._congested_at > 2.0 * _REPORT_LAG_S:
+            self._backoff_until = (
+                now + _PROBE_BACKOFF_S[min(self._congestion_count, len(_PROBE_BACKOFF_S) - 1)]
+            )
+            self._congestion_count += 1
+            self._congested_at = now
+        self._ignore_until = now + _REPORT_LAG_S
+        self._reported.clear()
+        self._queued = self._nacks = 0

@@ -1,0 +1,244 @@
+"""Fan-out: one packet is encrypted for many viewers and sent by one system call.
+
+This is the hot path of the media server: in a room of 30 people who all talk, 43,500 packets leave
+each second. The work for each viewer is done in C, by loops over lists that exist already:
+`bytes.join` writes the packets, `map` encrypts them, and `sendmmsg` sends them. Never add Python
+code that runs for each viewer and packet. Statistics and decisions belong to the caller.
+"""
+
+import socket
+import struct
+import sys
+from collections.abc import Callable, Sequence
+from typing import Any, NamedTuple
+
+import cffi
+
+from hearth.sfu.transport.aiortc_internals import SrtpSession, ffi, srtp_protect
+from hearth.sfu.transport.udp import SocketAddress
+
+MAX_TARGETS = 32
+"""Maximum viewers of one fan. Their packets fit in the processor's fastest cache."""
+
+_TRAILER = 32
+"""Free bytes behind each packet, for the authentication tag."""
+
+_ALIGN = 16
+_MAX_STRIDE = 1536
+
+_ffi: Any = cffi.FFI()
+_ffi.cdef(
+    """
+    struct iovec { void *iov_base; size_t iov_len; };
+    struct msghdr {
+        void *msg_name; unsigned int msg_namelen; struct iovec *msg_iov; size_t msg_iovlen;
+        void *msg_control; size_t msg_controllen; int msg_flags;
+    };
+    struct mmsghdr { struct msghdr msg_hdr; unsigned int msg_len; };
+    int sendmmsg(int fd, struct mmsghdr *messages, unsigned int count, int flags);
+    """
+)
+
+HAS_SENDMMSG = sys.platform == "linux"
+"""Whether this system has `sendmmsg`, which sends many datagrams at once."""
+
+_sendmmsg: Any = _ffi.dlopen(None).sendmmsg if HAS_SENDMMSG else None
+_DONTWAIT = getattr(socket, "MSG_DONTWAIT", 0)
+
+
+def pack_sockaddr(address: SocketAddress) -> bytes:
+    """Return an address in the kernel's form (`sockaddr`)."""
+    host, port = address[0], address[1]
+    if len(address) == 2:
+        return struct.pack("=H", socket.AF_INET) + struct.pack(
+            ">H4s8x", port, socket.inet_aton(host)
+        )
+    packed = socket.inet_pton(socket.AF_INET6, host.partition("%")[0])
+    return (
+        struct.pack("=H", socket.AF_INET6)
+        + struct.pack(">HI16s", port, address[2], packed)
+        + struct.pack("=I", address[3])
+    )
+
+
+class SockaddrBuffer:
+    """A viewer's address, in memory that fans point to. It can change without a new fan."""
+
+    def __init__(self) -> None:
+        self.name: Any = _ffi.new("char[28]")
+        self.size = 0
+
+    def set(self, address: SocketAddress) -> None:
+        """Send to this address from now on. All addresses of a socket have the same length."""
+        packed = pack_sockaddr(address)
+        _ffi.buffer(self.name)[0 : len(packed)] = packed
+        self.size = len(packed)
+
+
+class FanoutTarget(NamedTuple):
+    """One viewer of a fan."""
+
+    srtp: SrtpSession
+    template: bytes
+    destination: SockaddrBuffer
+
+
+class BatchSender:
+    """The socket and the memory that all fans of one media server use in turn."""
+
+    def __init__(self, descriptor: int) -> None:
+        self.descriptor = descriptor
+        self.sent = 0
+        self.dropped = 0
+        """Packets that the kernel rejected because its buffer was full."""
+        self.encrypt_failures = 0
+        """Packets that libsrtp refused to encrypt."""
+        self._arena: Any = ffi.new("char[]", MAX_TARGETS * _MAX_STRIDE + 64)
+        self.bytes: Any = ffi.buffer(self._arena)
+        self.lengths: Any = ffi.new("int[]", MAX_TARGETS)
+        self.length_bytes: Any = ffi.buffer(self.lengths)
+        self.length_pointers = [self.lengths + each for each in range(MAX_TARGETS)]
+        self.parts: Any = _ffi.new("struct iovec[]", MAX_TARGETS)
+        self._part_bytes: Any = _ffi.buffer(self.parts)
+        self._pointers: dict[int, list[Any]] = {}
+        self._lengths: dict[int, bytes] = {}
+        self._parts: dict[tuple[int, int], bytes] = {}
+
+    def pointers(self, stride: int) -> list[Any]:
+        """Return the addresses of packets that lie `stride` bytes apart."""
+        cached = self._pointers.get(stride)
+        if cached is None:
+            cached = self._pointers[stride] = [
+                self._arena + each * stride for each in range(MAX_TARGETS)
+            ]
+        return cached
+
+    def build_fanouts(self, targets: Sequence[FanoutTarget]) -> list["Fanout"]:
+        """Return as many fans as the targets need."""
+        return [
+            Fanout(self, targets[start : start + MAX_TARGETS])
+            for start in range(0, len(targets), MAX_TARGETS)
+        ]
+
+    def set_lengths(self, length: int) -> None:
+        """Tell libsrtp that every packet has `length` bytes."""
+        cached = self._lengths.get(length)
+        if cached is None:
+            cached = self._lengths[length] = struct.pack("=i", length) * MAX_TARGETS
+        self.length_bytes[:] = cached
+
+    def set_parts(self, stride: int, length: int) -> None:
+        """Tell the kernel that every packet has `length` bytes, and begins `stride` bytes after
+        the last."""
+        cached = self._parts.get((stride, length))
+        if cached is None:
+            start = int(ffi.cast("uintptr_t", self._arena))
+            cached = self._parts[stride, length] = b"".join(
+                struct.pack("=QQ", start + each * stride, length) for each in range(MAX_TARGETS)
+            )
+        self._part_bytes[:] = cached
+
+
+class Fanout:
+    """Up to `MAX_TARGETS` viewers whose packets differ only in their templates.
+
+    All templates have the same length, and so have all authentication tags.
+    """
+
+    def __init__(self, sender: BatchSender, targets: Sequence[FanoutTarget]) -> None:
+        self._sender = sender
+        self._targets = tuple(targets)
+        self._count = len(targets)
+        self._templates = [target.template for target in targets]
+        self._template_bytes = len(targets[0].template)
+        self._tag_bytes = targets[0].srtp.tag_bytes
+        self._contexts = [target.srtp.context for target in targets]
+        self._messages: Any = _ffi.new("struct mmsghdr[]", self._count)
+        for number, target in enumerate(targets):
+            header = self._messages[number].msg_hdr
+            header.msg_name = target.destination.name
+            header.msg_namelen = target.destination.size
+            header.msg_iov = sender.parts + number
+            header.msg_iovlen = 1
+
+    def send(self, head: bytes, tail: bytes) -> int:
+        """Send head + template + tail to every target, and return how many packets left.
+
+        `head` has 8 bytes.
+        """
+        sender = self._sender
+        count = self._count
+        length = 8 + self._template_bytes + len(tail)
+        stride = (length + _TRAILER + _ALIGN - 1) & -_ALIGN
+        if stride > _MAX_STRIDE:
+            sender.dropped += count
+            return 0
+        # The bytes between two templates are always the same: they are the separator of a join.
+        between = tail + bytes(stride - length) + head
+        written = head + between.join(self._templates) + tail
+        sender.bytes[0 : len(written)] = written
+        sender.set_lengths(length)
+        if any(map(srtp_protect, self._contexts, sender.pointers(stride), sender.length_pointers)):
+            return self._send_individually(head, tail)
+        sender.set_parts(stride, length + self._tag_bytes)
+        accepted = _sendmmsg(sender.descriptor, self._messages, count, _DONTWAIT)
+        if accepted < count:
+            return self._send_remaining(max(accepted, 0))
+        sender.sent += count
+        return count
+
+    def _send_remaining(self, accepted: int) -> int:
+        """Continue after the kernel refused a datagram. Do not wait if the socket is full."""
+        sender = self._sender
+        sender.dropped += 1
+        sent, index = accepted, accepted + 1
+        while index < self._count:
+            batch = _sendmmsg(
+                sender.descriptor, self._messages + index, self._count - index, _DONTWAIT
+            )
+            if batch <= 0:
+                if _ffi.errno in (11, 105):
+                    sender.dropped += self._count - index
+                    break
+                sender.dropped += 1
+                index += 1
+                continue
+            sent += batch
+            index += batch
+        sender.sent += sent
+        return sent
+
+    def _send_individually(self, head: bytes, tail: bytes) -> int:
+        """Send to each target alone, because libsrtp refused one of them.
+
+        Packets that are encrypted already are encrypted again, which libsrtp allows.
+        """
+        sender = self._sender
+        sent = 0
+        for number, target in enumerate(self._targets):
+            sealed = protect_packet(sender, target.srtp, head + target.template + tail)
+            if sealed is None:
+                sender.encrypt_failures += 1
+                continue
+            sender.set_parts(_MAX_STRIDE, len(sealed))
+            sender.bytes[number * _MAX_STRIDE : number * _MAX_STRIDE + len(sealed)] = sealed
+            sent += max(0, _sendmmsg(sender.descriptor, self._messages + number, 1, _DONTWAIT))
+        sender.sent += sent
+        return sent
+
+
+def protect_packet(
+    sender: BatchSender,
+    srtp: SrtpSession,
+    packet: bytes,
+    protect: Callable[[Any, Any, Any], int] = srtp_protect,
+) -> bytes | None:
+    """Return one encrypted packet, or None if libsrtp refuses. `protect` is for RTP or RTCP."""
+    length = len(packet)
+    if length + _TRAILER > _MAX_STRIDE:
+        return None
+    sender.bytes[0:length] = packet
+    sender.lengths[0] = length
+    if protect(srtp.context, sender.pointers(_MAX_STRIDE)[0], sender.length_pointers[0]):
+        return None
+    return bytes(sender.bytes[0 : sender.lengths[0]])

@@ -1,0 +1,1 @@
+"""Media transports: UDP, TCP, ICE, DTLS and SRTP, and connectivity probes."""

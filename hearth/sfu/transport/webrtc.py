@@ -1,0 +1,534 @@
+"""The WebRTC connection of one browser: its offer, its handshake, and its packets."""
+
+from __future__ import annotations
+
+import logging
+import secrets
+
+from hearth.sfu import rtcp, rtp, sdp
+from hearth.sfu.audio import OPUS_HZ, VIDEO_HZ, AudioTrack
+from hearth.sfu.fanout import HAS_SENDMMSG, FanoutTarget, SockaddrBuffer, protect_packet
+from hearth.sfu.room import Peer
+from hearth.sfu.routing import routing_input
+from hearth.sfu.slot import ReceiveSlot
+from hearth.sfu.sources import RtpSource, TokenBucket, bind_source
+from hearth.sfu.transport.aiortc_internals import (
+    SrtpSession,
+    srtp_protect_rtcp,
+    srtp_unprotect,
+    srtp_unprotect_rtcp,
+)
+from hearth.sfu.transport.dtls import DtlsSession
+from hearth.sfu.transport.ice_lite import IceAgent
+from hearth.sfu.transport.udp import SocketAddress, is_tcp
+from hearth.sfu.transport.webrtc_server import WebRtcServer
+from hearth.sfu.twcc import TwccRecorder
+from hearth.sfu.video import VideoSlot, VideoTrack
+
+logger = logging.getLogger(__name__)
+
+PAUSE_TIMEOUT_S = 15.0
+"""After this time without a check or a packet, nothing is sent to the browser."""
+
+LOST_TIMEOUT_S = 30.0
+"""After this time the browser counts as gone."""
+
+REPORT_INTERVAL_S = 1.0
+FEEDBACK_INTERVAL_S = 0.1
+
+MAX_SOURCES = 32
+"""Maximum SSRCs of one browser: three layers with their repairs, twice, and microphones."""
+
+MAX_UNBOUND = 4
+"""Maximum SSRCs besides those that belong to no section of its offer."""
+
+UNBOUND_TTL_S = 0.5
+"""How long such an SSRC counts. Late packets of an ended stream must not block the next stream."""
+
+MAX_REPORTERS = 16
+"""Maximum SSRCs that sign its reports, besides those that it sends media with."""
+
+MAX_PACKETS_PER_S, MAX_BYTES_PER_S = 3000.0, 3_500_000.0
+"""Maximum packets and bytes per second from one browser: a camera in all layers, and two screens
+at 1080p60 with their sound. More are dropped."""
+
+MAX_EXCESS_PACKETS, EXCESS_DECAY_PER_S = 20_000, 1000
+"""How many dropped packets end the connection, and how many are forgiven each second."""
+
+_MAX_RTCP_BYTES = 1200
+_MAX_REPORTED_LOSS = 77
+"""The largest loss that speakers are told, in 1/256. Beyond 30 % repairs do not help, and the sound
+would get worse for everyone."""
+
+
+class WebRtcTransport:
+    """The WebRTC connection of one peer. `failed` says why it can never work."""
+
+    tx: SrtpSession | None = routing_input()
+    address: SocketAddress | None = routing_input()
+    paused: bool = routing_input()
+
+    def __init__(self, server: WebRtcServer, peer: Peer) -> None:
+        self.server = server
+        self.peer = peer
+        self.sender = server.sender
+        self.failed = ""
+        self.rx: SrtpSession | None = None
+        self.tx = None
+        self.destination = SockaddrBuffer()
+        self.address = None
+        self.paused = False
+        """Whether sending is paused because nothing arrived for a while."""
+        self.sections: dict[str, sdp.MediaSection] = {}
+        self.extension_ids: dict[str, int] = {}
+        """URI of a header extension → its ID, which is the same in all sections."""
+        self.slots: dict[str, ReceiveSlot] = {}
+        self.tracks: dict[str, AudioTrack | VideoTrack] = {}
+        self.sources: dict[int, RtpSource] = {}
+        self.unbound: dict[int, float] = {}
+        """SSRC that belongs to no section → when its packet arrived."""
+        self.reporters: dict[int, None] = {}
+        self.twcc = TwccRecorder()
+        self.limit = TokenBucket(MAX_PACKETS_PER_S, MAX_BYTES_PER_S)
+        self._excess = 0
+        self._offer: sdp.SdpOffer | None = None
+        self._agent: IceAgent | None = None
+        self._previous_agent: IceAgent | None = None
+        self._dtls: DtlsSession | None = None
+        self._fingerprint = ""
+        self._version = 0
+        self._started_at = server.now()
+        self._media_at = self._started_at
+        self._reports_at = 0.0
+        self._feedback_at = 0.0
+        self._padded_at = 0.0
+        self._closed = False
+
+    # Signalling
+
+    def offer(self, text: str) -> str:
+        """Return the answer to an offer. Raises ValueError with one sentence."""
+        offer = sdp.parse(text)
+        if not any(section.usable for section in offer.sections):
+            raise ValueError("The offer has no Opus, VP8 or H264 that can be answered.")
+        if self._offer is not None and offer.fingerprints != self._offer.fingerprints:
+            raise ValueError("The certificate changed; begin a new connection.")
+        server = self.server
+        if self._agent is None or self._agent.remote != offer.ufrag:
+            # Packets use the last proven agent until the new one is proven.
+            obsolete = self._agent
+            if self._previous_agent is None or (self._agent is not None and self._agent.verified):
+                obsolete, self._previous_agent = self._previous_agent, self._agent
+            if obsolete is not None:
+                server.ice.remove(obsolete)
+            self._agent = server.ice.create_agent(self, offer.ufrag)
+        if self._dtls is None:
+            identity = server.identity()
+            self._fingerprint = identity.fingerprint
+            self._dtls = DtlsSession(identity, offer.fingerprints)
+        self._offer = offer
+        self._version += 1
+        self._apply(offer)
+        agent = self._agent
+        return sdp.build_answer(
+            offer,
+            agent.ufrag,
+            agent.password,
+            self._fingerprint,
+            server.candidates,
+            {mid: sdp.SsrcPair(slot.ssrc, slot.rtx) for mid, slot in self.slots.items()},
+            self._version,
+            # A microphone is mono. All other sound belongs to a shared screen.
+            {mid for mid, track in self.tracks.items() if track is not self.peer.microphone},
+        )
+
+    def _apply(self, offer: sdp.SdpOffer) -> None:
+        """Make the tracks and slots that the offer describes."""
+        self.sections = {section.mid: section for section in offer.sections if section.usable}
+        self._release_unbound(self.server.now())  # The new offer may have sections for them.
+        self.extension_ids = {}
+        for section in self.sections.values():
+            for uri, id in section.extensions.items():
+                self.extension_ids.setdefault(uri, id)
+        for mid in [mid for mid in self.tracks if not self._sends(mid)]:
+            self._unpublish(mid)
+        for mid in [mid for mid in self.slots if not self._receives(mid)]:
+            self.peer.room.connect(self.slots.pop(mid), None)
+        for mid, section in self.sections.items():
+            if section.sends and mid not in self.tracks:
+                self._publish(section)
+            if section.receives:
+                self._open_slot(section)
+        self.peer.room.invalidate_routes()
+
+    def _sends(self, mid: str) -> bool:
+        return mid in self.sections and self.sections[mid].sends
+
+    def _receives(self, mid: str) -> bool:
+        return mid in self.sections and self.sections[mid].receives
+
+    def _publish(self, section: sdp.MediaSection) -> None:
+        if section.kind == "audio":
+            first = not any(isinstance(track, AudioTrack) for track in self.tracks.values())
+            if first:
+                track = self.peer.microphone
+                track.mid = section.mid
+            else:
+                track = AudioTrack(
+                    self.peer, secrets.randbits(31) | 1, section.mid, is_screen_audio=True
+                )
+            self.tracks[section.mid] = track
+        else:
+            self.tracks[section.mid] = VideoTrack(
+                self.peer, section.mid, section.rids, self.send_rtcp
+            )
+
+    def _unpublish(self, mid: str) -> None:
+        track = self.tracks.pop(mid)
+        for ssrc in [ssrc for ssrc, each in self.sources.items() if each.track is track]:
+            self._remove_source(ssrc)
+        for slot in list(track.slots):
+            self.peer.room.connect(slot, None)
+        track.active = False
+
+    def _open_slot(self, section: sdp.MediaSection) -> None:
+        slot = self.slots.get(section.mid)
+        if slot is None:
+            ssrc, rtx = secrets.randbits(31) | 1, secrets.randbits(31) | 1
+            if section.kind == "audio":
+                slot = ReceiveSlot(self, "audio", section.mid, ssrc, rtx)
+            else:
+                slot = VideoSlot(self, section.mid, ssrc, rtx)
+            self.slots[section.mid] = slot
+        slot.codecs = {codec.name: (codec.payload_type, codec.rtx) for codec in section.codecs}
+        slot.mid_id = section.extensions.get(rtp.MID)
+        tail = rtp.AUDIO_LEVEL if section.kind == "audio" else rtp.ABS_SEND_TIME
+        slot.tail_id = section.extensions.get(tail)
+        if slot.track is not None:
+            slot.track.reset_receivers()
+
+    # Sending
+
+    def reroute(self) -> None:
+        """See `Routable`."""
+        self.peer.reroute()
+
+    @property
+    def ready(self) -> bool:
+        """Whether packets can be sent to the browser now."""
+        return self.tx is not None and self.address is not None and not self.paused
+
+    @property
+    def can_hear(self) -> bool:
+        """Whether the browser may receive sound."""
+        return self.peer.permissions.audio_out
+
+    @property
+    def batched(self) -> bool:
+        """Whether one system call can send to this browser and to others."""
+        return HAS_SENDMMSG and not is_tcp(self.address)
+
+    def target(self, template: bytes) -> FanoutTarget:
+        """Return the browser as a target of a fan."""
+        assert self.tx is not None
+        return FanoutTarget(self.tx, template, self.destination)
+
+    def send(self, packet: bytes) -> bool:
+        """Encrypt one RTP packet and send it. Return whether the packet left."""
+        if not self.ready:
+            return False
+        assert self.tx is not None
+        assert self.address is not None
+        sealed = protect_packet(self.sender, self.tx, packet)
+        return sealed is not None and self.server.send(sealed, self.address)
+
+    def send_rtcp(self, packet: bytes) -> bool:
+        """Encrypt an RTCP packet and send it. Return whether the packet left."""
+        if not self.ready or len(packet) > _MAX_RTCP_BYTES:
+            return False
+        assert self.tx is not None
+        assert self.address is not None
+        sealed = protect_packet(self.sender, self.tx, packet, srtp_protect_rtcp)
+        return sealed is not None and self.server.send(sealed, self.address)
+
+    # Receiving
+
+    def on_check(self, agent: IceAgent) -> None:
+        """Use the address that a connectivity check of this browser has proven."""
+        if agent is not self._agent:
+            return
+        if self._previous_agent is not None and agent.nominated:
+            self.server.ice.remove(self._previous_agent)
+            self._previous_agent = None
+        self.address = agent.address
+        if self.address is not None and not is_tcp(self.address):
+            self.destination.set(self.address)
+        self.paused = bool(self.failed)
+
+    def receive_handshake(self, data: bytes, address: SocketAddress, now: float) -> None:
+        """Handle a DTLS datagram."""
+        dtls = self._dtls
+        if dtls is None or self.failed:
+            return
+        before = dtls.keys
+        for each in dtls.receive(data, now):
+            self.server.send(each, address)
+        if dtls.failed:
+            self._fail(dtls.failed)
+        elif dtls.ended:
+            self._fail("closed by the other side")
+        elif before is None and dtls.keys is not None:
+            self.rx = SrtpSession(dtls.keys.profile, dtls.keys.receive, inbound=True)
+            self.tx = SrtpSession(dtls.keys.profile, dtls.keys.send, inbound=False)
+            self._media_at = now
+
+    def receive_media(self, data: memoryview, now: float) -> None:
+        """Decrypt and forward the SRTP or SRTCP datagram in the inbox."""
+        rx, inbox, length = self.rx, self.server.inbox, self.server.length
+        if rx is None or self.failed or len(data) < 12:
+            return
+        if 192 <= data[1] < 224:
+            if not self._admits_reporter(int.from_bytes(data[4:8], "big")):
+                return
+            length[0] = len(data)
+            if not srtp_unprotect_rtcp(rx.context, inbox, length):
+                self._media_at = now
+                if self._within_limit(length[0], now):
+                    self._receive_rtcp(bytes(data[: length[0]]), now)
+            return
+        if len(data) > rtp.MAX_PACKET_BYTES + rx.tag_bytes:
+            return
+        ssrc = int.from_bytes(data[8:12], "big")
+        source = self.sources.get(ssrc)
+        if source is None and not self._admits(ssrc):
+            # libsrtp allocates memory for each SSRC that it decrypts a packet of.
+            return
+        length[0] = len(data)
+        if srtp_unprotect(rx.context, inbox, length):
+            return
+        self._media_at = now
+        packet = rtp.parse(data, length[0])
+        if packet is None or not self._within_limit(length[0], now):
+            return
+        if (id := self.extension_ids.get(rtp.TRANSPORT_CC)) is not None:
+            number = rtp.read_extension(data, packet, id)
+            if number is not None and len(number) == 2:
+                self.twcc.add(number[0] << 8 | number[1], now)
+        if source is None:
+            source = self._bind(data, packet)
+            if source is None:
+                self.unbound[ssrc] = now
+                return
+        if source.limit.allows(packet.end - packet.start, now):
+            self._forward(source, data, packet, now)
+
+    def _forward(
+        self, source: RtpSource, data: memoryview, packet: rtp.RtpPacket, now: float
+    ) -> None:
+        track, layer = source.track, source.layer
+        if not source.is_rtx:
+            source.reception.count(packet.sequence, packet.timestamp, now)
+        if isinstance(track, AudioTrack):
+            if not track.allowed or packet.start == packet.end:
+                return
+            level = rtp.read_extension(data, packet, self.extension_ids.get(rtp.AUDIO_LEVEL))
+            track.forward(
+                packet.ssrc,
+                packet.sequence,
+                packet.timestamp,
+                packet.marker,
+                bytes(data[packet.start : packet.end]),
+                level[0] & 127 if level else None,
+                now,
+            )
+        elif layer is not None:
+            forward = track.repair if source.is_rtx else track.forward
+            forward(layer, packet, bytes(data[packet.start : packet.end]), now)
+
+    def _within_limit(self, octets: int, now: float) -> bool:
+        """Return whether the browser may send one more packet, and end a flood."""
+        if self.limit.allows(octets, now):
+            return True
+        self._excess += 1
+        if self._excess > MAX_EXCESS_PACKETS:
+            self._fail("sends too much")
+        return False
+
+    def _admits_reporter(self, ssrc: int) -> bool:
+        """Return whether reports of this SSRC are decrypted: libsrtp allocates memory for each."""
+        if ssrc in self.sources or ssrc in self.reporters:
+            return True
+        if len(self.reporters) >= MAX_REPORTERS:
+            return False
+        self.reporters[ssrc] = None
+        return True
+
+    def _admits(self, ssrc: int) -> bool:
+        return ssrc not in self.unbound and (
+            len(self.sources) < MAX_SOURCES and len(self.unbound) < MAX_UNBOUND
+        )
+
+    def _release_unbound(self, until: float) -> None:
+        for ssrc in [ssrc for ssrc, arrived in self.unbound.items() if arrived <= until]:
+            del self.unbound[ssrc]
+            if self.rx is not None:
+                self.rx.remove_stream(ssrc)
+
+    def _bind(self, data: memoryview, packet: rtp.RtpPacket) -> RtpSource | None:
+        """Return the source for a new SSRC, or None if it belongs to no section."""
+        source = bind_source(self.sections, self.tracks, self.extension_ids, data, packet)
+        if source is None:
+            return None
+        self.sources[packet.ssrc] = source
+        if not source.track.active and not source.is_rtx:
+            source.track.active = True
+            self.peer.sfu.listener.on_streams_changed(self.peer)
+        return source
+
+    def _remove_source(self, ssrc: int) -> None:
+        source = self.sources.pop(ssrc)
+        if source.layer is not None and source.layer.reception is source.reception:
+            source.layer.reception = None
+        if self.rx is not None:
+            self.rx.remove_stream(ssrc)
+
+    def _receive_rtcp(self, data: bytes, now: float) -> None:
+        slots = {slot.ssrc: slot for slot in self.slots.values()}
+        repairs = {slot.rtx for slot in self.slots.values()}
+        bandwidth = self.peer.bandwidth
+        for message in rtcp.parse(data):
+            if isinstance(message, rtcp.SenderReport):
+                source = self.sources.get(message.ssrc)
+                if source is not None:
+                    source.reception.on_sender_report(message.ntp, now)
+            elif isinstance(message, rtcp.Bye):
+                if message.ssrc in self.sources:
+                    self._remove_source(message.ssrc)
+            elif isinstance(message, rtcp.Remb):
+                bandwidth.on_remb(message.bitrate, now)
+            else:
+                slot = slots.get(message.ssrc)
+                if isinstance(message, rtcp.ReceiverReport) and (slot or message.ssrc in repairs):
+                    bandwidth.on_loss(message.ssrc, message.fraction, message.highest)
+                if slot is None:
+                    continue
+                if isinstance(message, rtcp.ReceiverReport):
+                    slot.loss = (message.fraction, now)
+                    if message.last_sr:
+                        bandwidth.on_rtt(rtcp.round_trip_s(message, self.server.wall(now)), now)
+                elif isinstance(message, rtcp.Nack):
+                    bandwidth.on_nack(len(message.sequences))
+                    if isinstance(slot, VideoSlot) and isinstance(slot.track, VideoTrack):
+                        slot.track.resend(slot, message.sequences, now)
+                elif isinstance(slot, VideoSlot) and slot.layer is not None:
+                    slot.layer.request_keyframe(now)
+
+    # Time
+
+    def tick(self, now: float) -> None:
+        """Do what is due. Called about every 50 ms."""
+        if self.failed or self._closed:
+            return
+        if self._dtls is not None and self.rx is None:
+            retransmits = self._dtls.tick(now)
+            if self.address is not None:
+                for retransmit in retransmits:
+                    self.server.send(retransmit, self.address)
+            if self._dtls.failed:
+                self._fail(self._dtls.failed)
+                return
+        checked = self._agent.checked_at if self._agent is not None else 0.0
+        silent = now - max(checked, self._media_at)
+        if silent > LOST_TIMEOUT_S:
+            self._fail("silent")
+            return
+        if silent > PAUSE_TIMEOUT_S:
+            self.paused = True
+        if not self.ready:
+            return
+        for ssrc, source in self.sources.items():
+            if source.sends_nacks and (missing := source.reception.due_nacks(now)):
+                self.send_rtcp(rtcp.nack(self.peer.ssrc, ssrc, missing))
+        self._release_unbound(now - UNBOUND_TTL_S)
+        self._pad(now)
+        if now - self._feedback_at >= FEEDBACK_INTERVAL_S:
+            self._feedback_at = now
+            body = self.twcc.report()
+            if body is not None:
+                media = next(iter(self.sources), 0)
+                self.send_rtcp(rtcp.transport_feedback(self.peer.ssrc, media, body))
+        if now - self._reports_at >= REPORT_INTERVAL_S:
+            self._reports_at = now
+            self._report(now)
+
+    def _pad(self, now: float) -> None:
+        """Send padding while a higher bitrate is tried."""
+        elapsed, self._padded_at = min(now - self._padded_at, 0.2), now
+        remaining = self.peer.bandwidth.padding(now) * elapsed / 8
+        if remaining <= 0:
+            return
+        for slot in [slot for slot in self.slots.values() if isinstance(slot, VideoSlot)]:
+            if isinstance(slot.track, VideoTrack):
+                remaining = slot.track.pad(slot, remaining, now)
+
+    def _report(self, now: float) -> None:
+        """Send receiver reports for the browser's streams, and sender reports for ours."""
+        self._excess = max(0, self._excess - EXCESS_DECAY_PER_S)
+        blocks = [
+            _report_block(source, now) for source in self.sources.values() if not source.is_rtx
+        ]
+        for start in range(0, len(blocks), 16):
+            self.send_rtcp(rtcp.receiver_report(self.peer.ssrc, blocks[start : start + 16]))
+        wall = self.server.wall(now)
+        reports = b""
+        for slot in self.slots.values():
+            if slot.track is None:
+                continue
+            packets, octets = slot.sent()
+            if packets:
+                clock = OPUS_HZ if slot.kind == "audio" else VIDEO_HZ
+                timestamp = (int(now * clock) + slot.timestamp_offset) % rtp.TIMESTAMP_MODULUS
+                reports += rtcp.sender_report(slot.ssrc, wall, timestamp, packets, octets)
+            if len(reports) > 1000:
+                self.send_rtcp(reports)
+                reports = b""
+        if reports:
+            self.send_rtcp(reports)
+
+    def _fail(self, reason: str) -> None:
+        self.failed = reason
+        self.paused = True
+        self.peer.sfu.listener.on_lost(self.peer, reason)
+
+    def close(self) -> None:
+        """Release everything that the connection holds. It may be called again."""
+        if self._closed:
+            return
+        self._closed = True
+        if self._dtls is not None and self.address is not None:
+            for each in self._dtls.shutdown():
+                self.server.send(each, self.address)
+        for agent in (self._agent, self._previous_agent):
+            if agent is not None:
+                self.server.ice.remove(agent)
+        for mid in list(self.tracks):
+            self._unpublish(mid)
+        for slot in self.slots.values():
+            self.peer.room.connect(slot, None)
+        self.slots.clear()
+        self.sources.clear()
+        self.rx = self.tx = None
+        self._dtls = None
+
+
+def _report_block(source: RtpSource, now: float) -> rtcp.ReportBlock:
+    """Return how a source arrives, for a receiver report.
+
+    For a microphone, the fraction is what its worst listener loses on the whole way, so that Opus
+    repeats as much. The count of lost packets, by which browsers judge their own way, is ours.
+    """
+    block = source.reception.report(now)
+    if isinstance(source.track, AudioTrack):
+        lost = block.fraction + int(256 * source.track.worst_loss(now))
+        block = block._replace(fraction=max(block.fraction, min(lost, _MAX_REPORTED_LOSS)))
+    return block

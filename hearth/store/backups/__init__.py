@@ -1,0 +1,1 @@
+"""Creates, encrypts, uploads and restores backups."""

@@ -1,0 +1,204 @@
+"""Encrypts and decrypts files in the format of `age`, and makes and reads its keys."""
+
+import hashlib
+import hmac
+import os
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import nullcontext
+from importlib import import_module
+from pathlib import Path
+from typing import Any, BinaryIO
+
+from hearth.core.backups.manifest import FileDigest
+from hearth.store.backups.errors import RepositoryError
+from hearth.store.filesystem import FileCopier, read_chunks
+from hearth.store.free_space import NO_SPACE_ERRNOS, disk_full_error
+
+_rage: Any = import_module("pyrage")  # It has no type annotations.
+
+PRIVATE_KEY_PREFIX = "AGE-SECRET-KEY-"
+"""The start of a private key."""
+
+_BECH32_ALPHABET = "qpzry9x8gf2tvdw0s3jn54khce6mua7l"
+_BECH32_GENERATOR = (0x3B6A57B2, 0x26508E6D, 0x1EA119FA, 0x3D4233DD, 0x2A1462B3)
+"""The alphabet and the checksum of Bech32 (BIP 173), in which age writes keys."""
+
+_MAX_KEY_FILE_BYTES = 64 << 10
+
+
+class DecryptionError(Exception):
+    """A file is damaged, or none of the keys opens it."""
+
+
+def generate_private_key() -> str:
+    """Return a random private key."""
+    return str(_rage.x25519.Identity.generate())
+
+
+def derive_public_key(private_key: str) -> str:
+    """Return the public half of a key."""
+    return str(_rage.x25519.Identity.from_str(private_key).to_public())
+
+
+def require_public_keys(public_keys: Iterable[str]) -> None:
+    """Raise `RepositoryError` if the checksum of a key is wrong."""
+    for key in public_keys:
+        try:
+            _rage.x25519.Recipient.from_str(key)
+        except _rage.RecipientError:
+            raise RepositoryError(
+                f"The public key {key} has a typing error.",
+                "Copy it again into public_keys in section [backups].",
+            ) from None
+
+
+def read_private_keys(file: BinaryIO, name: str) -> list[str]:
+    """Return the keys in a file of `hearth backups key` or `age-keygen`.
+
+    Raises `RepositoryError`.
+    """
+    words = file.read(_MAX_KEY_FILE_BYTES).decode("utf-8-sig", "replace").split()
+    keys = [word for word in words if word.startswith(PRIVATE_KEY_PREFIX)]
+    remedy = f"Name the file of `hearth backups key`, with a line that begins with {PRIVATE_KEY_PREFIX}1."
+    try:
+        for key in keys:
+            derive_public_key(key)
+    except _rage.IdentityError:
+        raise RepositoryError(f"The private key in {name} has a typing error.", remedy) from None
+    if not keys:
+        raise RepositoryError(f"There is no private key in {name}.", remedy)
+    return keys
+
+
+class FileKeyring:
+    """Names and second keys for people's files, made from the server's secret and a file's hash.
+
+    The server can therefore open a file at the place only while it knows the hash, which it forgets
+    with the file. The place learns no hashes, so it cannot look for known files.
+    """
+
+    def __init__(self, secret: bytes, public_keys: Sequence[str]) -> None:
+        self._secret = secret
+        self.public_keys = tuple(sorted(set(public_keys)))
+        self.server = self._derive("server").hex()
+        """The name of the server that has this secret."""
+
+    def name(self, hash: str) -> str:
+        """Return the name of a file at the place. It changes with the public keys."""
+        return self._derive("name", hash, *self.public_keys)[:16].hex()
+
+    def private_key(self, hash: str) -> str:
+        """Return the key that opens this one file."""
+        return _bech32(PRIVATE_KEY_PREFIX.lower(), self._derive("key", hash)).upper()
+
+    def _derive(self, *words: str) -> bytes:
+        return hmac.digest(self._secret, " ".join(("backups", *words)).encode(), "sha256")
+
+
+def _bech32(prefix: str, key: bytes) -> str:
+    """Return a key of 32 bytes as text. `pyrage` takes keys in no other form."""
+    bits = int.from_bytes(key) << 4
+    values = [bits >> shift & 31 for shift in range(255, -1, -5)]
+    head = [*(ord(each) >> 5 for each in prefix), 0, *(ord(each) & 31 for each in prefix)]
+    check = 1
+    for value in (*head, *values, *[0] * 6):
+        top, check = check >> 25, (check & 0x1FFFFFF) << 5 ^ value
+        for bit, term in enumerate(_BECH32_GENERATOR):
+            check ^= term if top >> bit & 1 else 0
+    values += [(check ^ 1) >> shift & 31 for shift in range(25, -1, -5)]
+    return f"{prefix}1{''.join(_BECH32_ALPHABET[value] for value in values)}"
+
+
+def encrypt(
+    plain: Iterable[bytes], target: Path, public_keys: Sequence[str], copier: FileCopier
+) -> tuple[FileDigest, FileDigest]:
+    """Write the new file `target`. Return size and hash of the plain bytes, and of the file."""
+    recipients = [_rage.x25519.Recipient.from_str(key) for key in public_keys]
+    with _create_file(target) as file:
+        stream = _HashingStream(iter(plain), file, copier)
+        try:
+            _rage.encrypt_io(stream, stream, recipients)
+        finally:
+            stream.finish(target)
+    return stream.digests()
+
+
+def decrypt(
+    source: Path, target: Path | None, private_keys: Sequence[str], copier: FileCopier
+) -> FileDigest:
+    """Write the new file `target`, if there is one. Return size and hash of the plain bytes.
+
+    Raises `DecryptionError`.
+    """
+    identities = [_rage.x25519.Identity.from_str(key) for key in private_keys]
+    with nullcontext() if target is None else _create_file(target) as file:
+        stream = _HashingStream(read_chunks(source), file, copier)
+        try:
+            _rage.decrypt_io(stream, stream, identities)
+        except (_rage.DecryptError, OSError) as error:
+            raise DecryptionError from error
+        finally:
+            stream.finish(target or source)
+    return stream.digests()[1]
+
+
+def _create_file(path: Path) -> BinaryIO:
+    """Return a new file without a buffer, readable by its owner only."""
+    return os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb", buffering=0)
+
+
+class _HashingStream:
+    """The source and the target of `pyrage`, which hashes both.
+
+    The library turns the errors of both into text, and drops that of its last write. So they are
+    kept here, and `finish` raises them.
+    """
+
+    def __init__(
+        self, source: Iterator[bytes], target: BinaryIO | None, copier: FileCopier
+    ) -> None:
+        self._source, self._target, self._copier = source, target, copier
+        self._buffer = memoryview(b"")
+        self._read, self._written = hashlib.sha256(), hashlib.sha256()
+        self._read_bytes = self._written_bytes = 0
+        self._error: BaseException | None = None
+
+    def read(self, count: int) -> bytes:
+        try:
+            while not self._buffer and (chunk := next(self._source, None)) is not None:
+                self._read.update(chunk)
+                self._read_bytes += len(chunk)
+                self._buffer = memoryview(chunk)
+        except BaseException as error:  # noqa: BLE001 - `finish` raises it
+            self._error = error
+        data, self._buffer = self._buffer[:count], self._buffer[count:]
+        return bytes(data)
+
+    def write(self, chunk: bytes) -> int:
+        try:
+            if self._target is not None:
+                self._copier.checkpoint(len(chunk))
+                chunk = chunk[: self._target.write(chunk)]
+        except BaseException as error:
+            self._error = self._error or error
+            raise
+        self._written.update(chunk)
+        self._written_bytes += len(chunk)
+        return len(chunk)
+
+    def flush(self) -> None:
+        """Do nothing, because the target has no buffer."""
+
+    def finish(self, path: Path) -> None:
+        """Raise the first error of reading or writing."""
+        if isinstance(self._error, OSError) and self._error.errno in NO_SPACE_ERRNOS:
+            raise disk_full_error(path.parent) from self._error
+        if self._error is not None:
+            raise self._error
+
+    def digests(self) -> tuple[FileDigest, FileDigest]:
+        """Return size and hash of the source and of the target."""
+        return (
+            FileDigest(self._read_bytes, self._read.hexdigest()),
+            FileDigest(self._written_bytes, self._written.hexdigest()),
+        )

@@ -1,0 +1,307 @@
+"""Compares newer metadata with the older ones that replace them, and carries over what must stay.
+
+Both are SQLite files of any version.
+"""
+
+import logging
+import secrets
+import sqlite3
+import time
+from contextlib import closing
+from pathlib import Path
+from typing import Any
+
+from msgspec.structs import replace
+
+from hearth.core.backups.manifest import KEY_FILE
+from hearth.core.encryption import NONCE_BYTES
+from hearth.core.imports.authors import ALL_GUILDS, hash_author_id
+from hearth.core.imports.claims.models import ANONYMIZED
+from hearth.core.operator.models import OperatorLogEntry
+from hearth.core.operator.stored_settings import decrypt_settings, encrypt_settings
+from hearth.core.users.auth.models import DELETED
+from hearth.store.sql.sqlite_tools import column_names
+
+logger = logging.getLogger(__name__)
+
+_CORRUPTION_CODES = sqlite3.SQLITE_CORRUPT, sqlite3.SQLITE_NOTADB
+_LEGACY_COLUMNS = "id, at_ms, uid, action, target_id"
+"""The operator log had only these before the console."""
+
+_DELETED = f"user_id FROM accounts WHERE disabled = {DELETED}"
+
+_NEW_OWNER_SQL = f"""
+SELECT u.id FROM users u
+LEFT JOIN accounts a ON a.user_id = u.id
+LEFT JOIN members m ON m.user_id = u.id AND m.guild_id = :guild
+WHERE coalesce(a.disabled, 0) <> {DELETED} AND (u.id = :later OR a.operator OR m.user_id)
+ORDER BY u.id <> :later, u.bot, NOT coalesce(a.operator, 0), m.joined_at_ms NULLS LAST, u.id
+"""  # noqa: S608
+
+
+def readonly_uri(path: Path) -> str:
+    """Return the address that only reads a file of a server."""
+    return f"{path.absolute().as_uri()}?mode=ro"
+
+
+def immutable_uri(path: Path) -> str:
+    """Return the address that reads a file of a backup. No files appear beside it."""
+    return f"{readonly_uri(path)}&immutable=1"
+
+
+def find_revived(newer: str, older: str, key: bytes | None = None) -> tuple[list[int], bool]:
+    """Return the accounts that only `newer` has deleted, as far as damaged data can tell.
+
+    The second value says whether `older` shows an imported author who has asked for deletion, or
+    loses an objection. `key` is the server's key if both have the same one: objections then stay.
+    """
+    accounts: list[int] = []
+    try:
+        with closing(_open(newer)) as new, closing(_open(older)) as old:
+            accounts = _deleted_since(new, old)
+            authors = dict(_select(old, "imported_authors", "id, state FROM imported_authors"))
+            hidden = _select(new, "imported_authors", "id, state FROM imported_authors WHERE state")
+            known = dict(_select(old, "objections", "mark, state FROM objections"))
+            objections = dict(_select(new, "objections", "mark, state FROM objections"))
+            if key is not None and _columns(old, "objections"):
+                known = objections | _author_states(old, key)
+    except sqlite3.DatabaseError as error:
+        logger.warning("deletions not compared reason=%s", error)
+        return accounts, False
+    is_shown = any(authors.get(id, state) < state for id, state in hidden)
+    return accounts, is_shown or any(
+        known.get(mark, 0) < state for mark, state in objections.items()
+    )
+
+
+def _author_states(sql: sqlite3.Connection, key: bytes) -> dict[str, int]:
+    """Return the lowest state of the imported authors that each mark of an objection would hit."""
+    selected = "mark, foreign_id, state FROM imported_authors ORDER BY state DESC"
+    states: dict[str, int] = {}
+    for mark, foreign_id, state in _select(sql, "imported_authors", selected):
+        states[mark] = state
+        if foreign_id is not None:
+            states[hash_author_id(key, ALL_GUILDS, foreign_id)] = state
+    return states
+
+
+def get_shared_key(newer: Path, older: Path) -> bytes | None:
+    """Return the server's key if two data directories have the same one."""
+    try:
+        key = (newer / KEY_FILE).read_bytes()
+        return key if key == (older / KEY_FILE).read_bytes() else None
+    except FileNotFoundError:
+        return None
+
+
+def is_outdated(candidate: str, backup: str, *, was_idle: bool) -> bool:
+    """Return whether metadata are older than a backup's, as far as damaged data can tell.
+
+    The operator log only grows, and survives copying. `was_idle` says that `candidate` was last
+    written before the backup, so a deletion that only it has was taken back.
+    """
+    latest = "at_ms FROM operator_log ORDER BY at_ms DESC LIMIT 1"
+    try:
+        with closing(_open(candidate)) as new, closing(_open(backup)) as old:
+            if _select(new, "operator_log", latest) < _select(old, "operator_log", latest):
+                return True
+            return was_idle and bool(_deleted_since(new, old))
+    except sqlite3.DatabaseError as error:
+        _tolerate_corruption(error)
+        return False
+
+
+def carry_objections(newer: str, older: Path) -> bool:
+    """Copy the objections to imports into `older`, if it has their table. The stricter one wins.
+
+    Return False if damage prevents it. Raises OSError.
+    """
+    uri = f"{older.absolute().as_uri()}?mode=rw"
+    try:
+        with closing(_open(newer)) as new:
+            rows = _select(new, "objections", "mark, state FROM objections")
+        if rows:
+            with closing(_open(uri)) as old, old:
+                if _columns(old, "objections"):
+                    old.executemany(
+                        "INSERT INTO objections (mark, state) VALUES (?, ?)"
+                        " ON CONFLICT (mark) DO UPDATE SET state = max(state, excluded.state)",
+                        rows,
+                    )
+    except sqlite3.DatabaseError as error:
+        _tolerate_corruption(error, "list of objections")
+        return False
+    return True
+
+
+def carry_deletions(newer: str, older: Path, key: bytes) -> int | None:
+    """Keep accounts and imported authors deleted in `older`. Both have the server key `key`.
+
+    The accounts lose their access here. Every version then finishes the deletion at its next start,
+    as it does after a crash. Return their number, or None if damage prevents it. Raises OSError.
+    """
+    uri = f"{older.absolute().as_uri()}?mode=rw"
+    has_objections = carry_objections(newer, older)
+    try:
+        with closing(_open(newer)) as new, closing(_open(uri)) as old, old:
+            if not _columns(old, "accounts"):
+                return None if _deleted_since(new, old) else 0
+            old.execute("PRAGMA foreign_keys = ON")
+            ids = [(id,) for id in _deleted_since(new, old)]
+            old.executemany(
+                f"INSERT INTO accounts (user_id, disabled) VALUES (?, {DELETED})"  # noqa: S608
+                " ON CONFLICT (user_id) DO UPDATE SET disabled = excluded.disabled",
+                ids,
+            )
+            for table in ("tokens", "credentials", "links"):
+                old.executemany(f"DELETE FROM {table} WHERE user_id = ?", ids)  # noqa: S608
+            if ids:
+                _replace_owners(new, old)
+            _extend_objections(old, key)
+    except sqlite3.DatabaseError as error:
+        _tolerate_corruption(error, "list of deleted accounts")
+        return None
+    return len(ids) if has_objections else None
+
+
+def _deleted_since(new: sqlite3.Connection, old: sqlite3.Connection) -> list[int]:
+    deleted = {*_select(new, "accounts", _DELETED)} - {*_select(old, "accounts", _DELETED)}
+    return sorted(id for (id,) in deleted.intersection(_select(old, "users", "id FROM users")))
+
+
+def _replace_owners(new: sqlite3.Connection, old: sqlite3.Connection) -> None:
+    """Give each guild of a deleted account to its later owner, an operator or its oldest member."""
+    later = dict(_select(new, "guilds", "id, owner_id FROM guilds"))
+    orphans = f"id FROM guilds WHERE owner_id IN (SELECT {_DELETED})"
+    for (guild_id,) in _select(old, "guilds", orphans):
+        new_owner = old.execute(
+            _NEW_OWNER_SQL, {"guild": guild_id, "later": later.get(guild_id, 0)}
+        ).fetchone()
+        if new_owner is None:
+            old.execute("DELETE FROM guilds WHERE id = ?", (guild_id,))
+            continue
+        params = new_owner[0], guild_id
+        old.execute("UPDATE guilds SET owner_id = ? WHERE id = ?", params)
+        old.execute("DELETE FROM bans WHERE user_id = ? AND guild_id = ?", params)
+        old.execute(
+            "INSERT OR IGNORE INTO members (user_id, guild_id, joined_at_ms) VALUES (?, ?, ?)",
+            (*params, int(time.time() * 1000)),
+        )
+
+
+def _extend_objections(sql: sqlite3.Connection, key: bytes) -> None:
+    """Enter the objections to all imports for each imported author whom they concern."""
+    states = dict(_select(sql, "objections", "mark, state FROM objections"))
+    authors = "mark, foreign_id FROM imported_authors WHERE foreign_id IS NOT NULL"
+    for mark, foreign_id in _select(sql, "imported_authors", authors):
+        if (state := states.get(hash_author_id(key, ALL_GUILDS, foreign_id), 0)) > max(
+            states.get(mark, 0), ANONYMIZED
+        ):
+            sql.execute("REPLACE INTO objections (mark, state) VALUES (?, ?)", (mark, state))
+
+
+def read_log_entries(source: str) -> list[OperatorLogEntry] | None:
+    """Return the operator log of a file, or None if it is damaged. Raises OSError."""
+    try:
+        with closing(_open(source)) as sql:
+            return _read_entries(sql)
+    except sqlite3.DatabaseError as error:
+        _tolerate_corruption(error)
+        return None
+
+
+def carry_operator_log(newer: str, older: Path) -> bool:
+    """Copy the operator log into `older`, whose entries with the same IDs it replaces.
+
+    Return False if damage prevents it: damage may be the reason to go back. Raises OSError.
+    """
+    uri = f"{older.absolute().as_uri()}?mode=rw"
+    try:
+        with closing(_open(newer)) as new, closing(_open(uri)) as old, old:
+            if not (columns := _columns(old, "operator_log")):
+                return False
+            known = {id for (id,) in _select(old, "users", "id FROM users")}
+            rows: list[tuple[Any, ...]] = []
+            for each in _read_entries(new):
+                summary, person = each.summary, each.person_id
+                by = f" (by account {person})"  # A name would outlast the account's deletion.
+                if person and person not in known and not summary.endswith(by):
+                    summary += by
+                if "summary" in columns:
+                    action, more = each.action, (person, summary, each.refused)
+                else:
+                    action, more = _flatten_entry(each), ()
+                rows.append((each.id, each.at_ms, each.uid, action, each.target_id, *more))
+            into = _LEGACY_COLUMNS + ", person_id, summary, refused" * ("summary" in columns)
+            placeholders = ", ".join("?" for _ in into.split(","))
+            old.executemany(f"REPLACE INTO operator_log ({into}) VALUES ({placeholders})", rows)  # noqa: S608
+    except sqlite3.DatabaseError as error:
+        _tolerate_corruption(error)
+        return False
+    return True
+
+
+def carry_backup_settings(newer: str, older: Path, key: bytes) -> None:
+    """Give `older` the console's settings of backups from `newer`. Raises OSError.
+
+    Every version that has the table ignores the settings that it does not know.
+    """
+    uri = f"{older.absolute().as_uri()}?mode=rw"
+    try:
+        with closing(_open(newer)) as new, closing(_open(uri)) as old, old:
+            (changes, present), (revision, earlier) = (
+                _read_settings(new, key),
+                _read_settings(old, key),
+            )
+            if changes and present is None:
+                raise OSError("The settings of backups are damaged.")
+            if present is None or not _columns(old, "stored_settings"):
+                return
+            values = {k: v for k, v in (earlier or {}).items() if not k.startswith("backups.")}
+            values |= {k: v for k, v in present.items() if k.startswith("backups.")}
+            row = revision + 1, encrypt_settings(key, values, secrets.token_bytes(NONCE_BYTES))
+            old.execute(
+                "REPLACE INTO stored_settings (id, revision, content) VALUES (1, ?, ?)", row
+            )
+    except sqlite3.DatabaseError as error:
+        raise OSError(f"The settings of backups cannot be carried over: {error}.") from error
+
+
+def _read_settings(sql: sqlite3.Connection, key: bytes) -> tuple[int, dict[str, Any] | None]:
+    """Return the revision of the console's settings, and their values if they can be read."""
+    rows = _select(sql, "stored_settings", "revision, content FROM stored_settings WHERE id = 1")
+    return (rows[0][0], decrypt_settings(key, rows[0][1])) if rows else (0, None)
+
+
+def _flatten_entry(entry: OperatorLogEntry) -> str:
+    """Return the action of an entry, with the facts that an early table has no columns for."""
+    person = f"by account {entry.person_id}" if entry.person_id else ""
+    return ", ".join(filter(None, (entry.action, entry.summary, person, "failed" * entry.refused)))
+
+
+def _tolerate_corruption(error: sqlite3.DatabaseError, subject: str = "operator log") -> None:
+    if getattr(error, "sqlite_errorcode", sqlite3.SQLITE_CORRUPT) & 0xFF not in _CORRUPTION_CODES:
+        raise OSError(f"The {subject} cannot be carried over: {error}.") from error
+    logger.warning("%s not carried over reason=%s", subject, error)
+
+
+def _read_entries(sql: sqlite3.Connection) -> list[OperatorLogEntry]:
+    columns = _columns(sql, "operator_log")
+    names = [field for field in OperatorLogEntry.__struct_fields__ if field in columns]
+    rows = _select(sql, "operator_log", f"{', '.join(names)} FROM operator_log")
+    found = (dict[str, Any](zip(names, row, strict=True)) for row in rows)
+    entries = (OperatorLogEntry(**each) for each in found)
+    return [replace(entry, refused=bool(entry.refused)) for entry in entries]
+
+
+def _open(uri: str) -> sqlite3.Connection:
+    return sqlite3.connect(uri, uri=True)
+
+
+def _columns(sql: sqlite3.Connection, table: str) -> set[str]:
+    return set(column_names(sql, table))
+
+
+def _select(sql: sqlite3.Connection, table: str, selected: str) -> list[Any]:
+    """Return the rows of SELECT `selected`, or none if this version lacks the table."""
+    return sql.execute(f"SELECT {selected}").fetchall() if _columns(sql, table) else []

@@ -1,0 +1,354 @@
+"""Makes backups of a data directory while the server uses it.
+
+Writing stops for a moment, while a read transaction begins in the metadata and in the message log.
+Both are copied from these transactions, beside everything else. A backup is called `NAME.part`
+until it is complete.
+"""
+
+import asyncio
+import fcntl
+import logging
+import os
+import shutil
+import sqlite3
+import threading
+import time
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import msgspec
+
+from hearth import __version__
+from hearth.core.backups.manifest import (
+    BACKUP_FORMAT,
+    BLOB_LIST_FILE,
+    BLOBS_DIR,
+    CHECKSUM_FILE,
+    KEY_FILE,
+    MANIFEST_FILE,
+    MESSAGES_FILE,
+    METADATA_FILE,
+    BackupCounts,
+    BackupError,
+    BackupManifest,
+    FileDigest,
+)
+from hearth.core.ports.errors import StorageFullError
+from hearth.core.serialization import timestamp
+from hearth.store.backups.files import BucketFileBackup, DiskFileBackup
+from hearth.store.backups.messages import (
+    find_corrupt_messages,
+    format_message_key,
+    replace_messages,
+)
+from hearth.store.files.scrub import Scrubber
+from hearth.store.filesystem import CHUNK_BYTES, FileCopier, digest_file, fsync_dir
+from hearth.store.free_space import disk_full_error
+from hearth.store.messages.log import LmdbLog
+from hearth.store.messages.snapshot import LogSnapshot
+from hearth.store.metadata import SqlMetadataStore
+from hearth.store.sql.database import SqlSnapshot
+from hearth.store.sql.sqlite import SqliteConnection
+from hearth.store.transfer.file_state import is_transferring
+
+if TYPE_CHECKING:
+    from hearth.store.files.bucket import S3Bucket
+
+logger = logging.getLogger(__name__)
+
+PARTIAL_SUFFIX = ".part"
+"""Ending of a backup that is not complete."""
+
+
+class _Snapshot:
+    """The metadata and the message log as they were at one moment, until `close`."""
+
+    def __init__(self, metadata: SqlSnapshot, log: LmdbLog) -> None:
+        """`begin` fixes the moment."""
+        self._log = log
+        self._log_snapshot: LogSnapshot | None = None
+        self.metadata = metadata
+
+    def begin(self) -> int:
+        """Fix the moment. The caller keeps both writers from writing meanwhile."""
+        self.metadata.begin()
+        self._log_snapshot = self._log.snapshot()
+        return 0
+
+    def count_messages(self) -> int:
+        """Return how many messages there are."""
+        assert self._log_snapshot is not None
+        return self._log_snapshot.count()
+
+    def iter_chunks(self) -> Iterator[bytes]:
+        """Yield the message log as a file, without unused pages."""
+        snapshot = self._log_snapshot
+        assert snapshot is not None
+        read, write = os.pipe()
+        failed: list[Exception] = []
+
+        def copy() -> None:
+            try:
+                snapshot.copy(write)
+            except Exception as error:  # noqa: BLE001 - the other thread raises it
+                failed.append(error)
+            finally:
+                os.close(write)
+
+        fcntl.fcntl(write, fcntl.F_SETPIPE_SZ, CHUNK_BYTES)
+        thread = threading.Thread(target=copy, name="backup-log")
+        thread.start()
+        try:
+            while chunk := os.read(read, CHUNK_BYTES):
+                yield chunk
+        finally:
+            os.close(read)  # A writer that still runs gets an error.
+            thread.join()
+        if failed:
+            raise BackupError(f"The message log cannot be copied: {failed[0]}.")
+
+    def close(self) -> None:
+        """End both transactions."""
+        self.metadata.close()
+        if self._log_snapshot is not None:
+            self._log_snapshot.close()
+
+
+class OnlineBackupWriter:
+    """`Backups` of the data directory `data`, whose stores are open."""
+
+    def __init__(
+        self,
+        data: Path,
+        metadata: SqlMetadataStore,
+        log: LmdbLog,
+        *,
+        wall: Callable[[], float],
+        reserve_bytes: int = 0,
+        files: Scrubber | None = None,
+        bucket: "S3Bucket | None" = None,
+    ) -> None:
+        """`files` is what the server knows of the damage among its files.
+
+        If they are in `bucket`, backups have their list only.
+        """
+        self._bucket = bucket
+        self._data = data
+        self._scrubber = files or Scrubber(data / BLOBS_DIR, wall)
+        self._metadata = metadata
+        self._log = log
+        self._wall = wall
+        self._reserve_bytes = reserve_bytes
+        self._lock = asyncio.Lock()
+        self._stopped = threading.Event()
+        self._thread = ThreadPoolExecutor(1, "backup")
+
+    async def create(self, directory: str, previous: str | None) -> tuple[BackupManifest, float]:
+        target = Path(directory)
+        async with self._lock:
+            self._raise_if_stopped()
+            try:
+                snapshot, paused_s = await self._freeze()
+                work = partial(self._write_backup, target, snapshot, previous)
+                manifest = await asyncio.get_running_loop().run_in_executor(self._thread, work)
+            except (OSError, StorageFullError, sqlite3.Error) as error:
+                raise BackupError(_describe_error(error, target)) from error
+        logger.info("backup made ms=%.1f messages=%d", paused_s * 1000, manifest.counts.messages)
+        return manifest, paused_s * 1000
+
+    async def close(self) -> None:
+        self._stopped.set()
+        async with self._lock:
+            await asyncio.to_thread(self._thread.shutdown)
+
+    def _raise_if_stopped(self) -> None:
+        if self._stopped.is_set():
+            raise BackupError("The server is stopping.")
+
+    async def _freeze(self) -> tuple[_Snapshot, float]:
+        """Return one moment of both stores, and for how many seconds writing stopped."""
+        snapshot = _Snapshot(await self._metadata.open_snapshot(), self._log)
+        try:
+            async with self._metadata.pause_writes():
+                started_at = time.monotonic()
+                # The log's writer calls this between two transactions.
+                await self._log.between_commits(snapshot.begin)
+            return snapshot, time.monotonic() - started_at
+        except BaseException:
+            snapshot.close()
+            raise
+
+    # Called in the thread
+
+    def _write_backup(
+        self, target: Path, snapshot: _Snapshot, previous: str | None
+    ) -> BackupManifest:
+        """Write a backup, then give it its name. Delete everything if it fails."""
+        try:
+            folder = _create_partial_dir(target)
+        except BaseException:
+            snapshot.close()
+            raise
+        path = folder.path
+        try:
+            try:
+                same = path.stat().st_dev == self._data.stat().st_dev
+                reserve_bytes = self._reserve_bytes if same else 0
+                copier = FileCopier(
+                    path, reserve_bytes=reserve_bytes, check_canceled=self._raise_if_stopped
+                )
+                files = self._copy_stores(copier, path, snapshot)
+                messages = snapshot.count_messages()
+            finally:
+                snapshot.close()
+            earlier = None if previous is None else Path(previous)
+            damaged, replaced = self._verify(path, files, earlier)
+            manifest = self._copy_rest(copier, path, files, messages, earlier)
+            manifest = msgspec.structs.replace(
+                manifest, damaged_messages=damaged, replaced_messages=replaced
+            )
+            write_manifest(copier, path, manifest)
+            os.sync()
+            path.rename(target)
+            fsync_dir(target.parent)
+            return manifest
+        except BaseException:
+            shutil.rmtree(path, ignore_errors=True)
+            raise
+        finally:
+            folder.close()
+
+    def _copy_stores(
+        self, copier: FileCopier, path: Path, snapshot: _Snapshot
+    ) -> dict[str, FileDigest]:
+        """Copy the metadata and the message log."""
+        files: dict[str, FileDigest] = {}
+        metadata = path / METADATA_FILE
+        metadata.touch(0o600)
+        snapshot.metadata.copy(metadata, copier.checkpoint)
+        files[METADATA_FILE] = digest_file(metadata, self._raise_if_stopped)
+        (path / MESSAGES_FILE).parent.mkdir(mode=0o700)
+        files[MESSAGES_FILE] = copier.write(snapshot.iter_chunks(), path / MESSAGES_FILE)
+        return files
+
+    def _verify(
+        self, path: Path, files: dict[str, FileDigest], previous: Path | None
+    ) -> tuple[tuple[str, ...], tuple[str, ...]]:
+        """Return the names of damaged messages: those that stay so, and those replaced."""
+        damaged = find_corrupt_messages(path, self._raise_if_stopped)
+        replaced: list[bytes] = []
+        if damaged and previous is not None:
+            replaced = replace_messages(path, damaged, previous, self._raise_if_stopped)
+            files[MESSAGES_FILE] = digest_file(path / MESSAGES_FILE, self._raise_if_stopped)
+        left = sorted(set(damaged).difference(replaced))
+        if damaged:
+            logger.error("damaged messages in backup=%d replaced=%d", len(left), len(replaced))
+        return tuple(map(format_message_key, left)), tuple(map(format_message_key, replaced))
+
+    def _copy_rest(
+        self,
+        copier: FileCopier,
+        path: Path,
+        files: dict[str, FileDigest],
+        messages: int,
+        previous: Path | None,
+    ) -> BackupManifest:
+        """Copy the other files. Return the manifest of the backup."""
+        files[KEY_FILE] = copier.copy(self._data / KEY_FILE, path / KEY_FILE)
+        for file in sorted(self._data.glob("tls/*")):
+            if file.is_file():
+                (path / "tls").mkdir(mode=0o700, exist_ok=True)
+                files[f"tls/{file.name}"] = copier.copy(file, path / "tls" / file.name)
+        # Nothing changes this copy, so SQLite needs no files beside it.
+        sql = sqlite3.connect(f"{(path / METADATA_FILE).absolute().as_uri()}?immutable=1", uri=True)
+        try:
+            blobs = (
+                DiskFileBackup(copier, self._scrubber, path, previous, self._wall)
+                if self._bucket is None
+                else BucketFileBackup(self._bucket, self._raise_if_stopped)
+            )
+            files[BLOB_LIST_FILE] = copier.write(
+                blobs.lines(SqliteConnection(sql)), path / BLOB_LIST_FILE
+            )
+            rows = sql.execute("SELECT name FROM _sqlite_migrations WHERE migration_set = 'hearth'")
+            schema = tuple(sorted(str(row[0]) for row in rows))
+            counts = BackupCounts(messages, *count_rows(sql), blobs.count, blobs.size)
+        finally:
+            sql.close()
+        if blobs.lost and is_transferring(self._data):  # They may be in the other place.
+            raise BackupError(
+                "Files are moving to another place, and some have not arrived. The running server"
+                " finishes the move once both places work."
+            )
+        return BackupManifest(
+            format=BACKUP_FORMAT,
+            version=__version__,
+            made_at=timestamp(int(self._wall() * 1000)),
+            schema=schema,
+            counts=counts,
+            files=files,
+            lost=tuple(blobs.lost),
+            replaced=tuple(blobs.replaced),
+            bucket="" if self._bucket is None else self._bucket.location.name,
+        )
+
+
+def write_manifest(copier: FileCopier, path: Path, manifest: BackupManifest) -> None:
+    """Write the manifest of the backup `path`, and its hash."""
+    text = msgspec.json.format(msgspec.json.encode(manifest), indent=2) + b"\n"
+    digest = copier.write([text], path / MANIFEST_FILE)
+    copier.write([f"{digest.sha256}  {MANIFEST_FILE}\n".encode()], path / CHECKSUM_FILE)
+
+
+def count_rows(sql: sqlite3.Connection) -> tuple[int, int, int]:
+    """Return the number of channels, guilds and users."""
+    row = sql.execute(
+        "SELECT (SELECT count(*) FROM channels), (SELECT count(*) FROM guilds),"
+        " (SELECT count(*) FROM users)"
+    ).fetchone()
+    return row[0], row[1], row[2]
+
+
+class _LockedDirectory:
+    """The locked directory of an unfinished backup."""
+
+    def __init__(self, path: Path) -> None:
+        self.path = path
+        path.mkdir(mode=0o700, exist_ok=True)
+        self._lock = os.open(path, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
+        try:
+            fcntl.flock(self._lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except OSError:
+            os.close(self._lock)
+            raise BackupError(f"Another backup is being made as {path}.") from None
+
+    def close(self) -> None:
+        """Unlock the directory."""
+        os.close(self._lock)
+
+
+def _create_partial_dir(target: Path) -> _LockedDirectory:
+    """Create the directory, and delete what an interrupted backup has left."""
+    if target.exists():
+        raise BackupError(f"{target} exists already.")
+    folder = _LockedDirectory(target.with_name(target.name + PARTIAL_SUFFIX))
+    try:
+        for left in folder.path.iterdir():
+            shutil.rmtree(left) if left.is_dir() else left.unlink()
+    except BaseException:
+        folder.close()
+        raise
+    return folder
+
+
+def _describe_error(error: Exception, target: Path) -> str:
+    if isinstance(error, StorageFullError):
+        return str(error)
+    if getattr(error, "sqlite_errorcode", 0) in (sqlite3.SQLITE_FULL, sqlite3.SQLITE_IOERR_WRITE):
+        return str(disk_full_error(target.parent))
+    if isinstance(error, OSError):
+        return f"{error.filename or target}: {os.strerror(error.errno or 0)}."
+    return f"{target} cannot be written: {error}."

@@ -1,0 +1,288 @@
+"""The backups of one server at a place: their records, their owner, and their thinning.
+
+    backups/owner.json          the server that writes here
+    backups/NAME.tar.zst.age    everything of a backup but people's files
+    backups/NAME.needs          the names of the files that it needs
+    backups/NAME.json           its record
+    files/ab/FILE.age           one of people's files, shared by all backups
+
+A backup exists once its record does. The record is written last and deleted first.
+"""
+
+import asyncio
+import hashlib
+import re
+import secrets
+from collections.abc import Awaitable, Callable, Collection, Generator, Iterable
+from contextlib import contextmanager
+from pathlib import Path
+from typing import TypeVar
+
+import msgspec
+from msgspec import Struct
+
+from hearth.core.backups.retention import RECORD_FORMAT, BackupRecord, parse_backup_number
+from hearth.core.backups.takeover import TAKEOVER_REMEDIES
+from hearth.store.backups.destinations import BackupDestination
+from hearth.store.backups.errors import RepositoryError
+
+T = TypeVar("T")
+
+CONCURRENCY = 6
+"""Objects that are sent, fetched or deleted at a time."""
+
+ARCHIVE_SUFFIX, NEEDS_SUFFIX, RECORD_SUFFIX = ".tar.zst.age", ".needs", ".json"
+"""Endings of the objects of a backup."""
+
+_CLAIM_KEY = "backups/owner.json"
+_TEMP_SUFFIX = r"\.[0-9a-f]{8}\.part"
+_BACKUP_KEY = r"backups/(\d{4}-\d\d-\d\d\.\d{1,9})(\.tar\.zst\.age|\.needs|\.json)"
+_FILE_KEY = r"files/[0-9a-f]{2}/([0-9a-f]{32})\.age"
+_TEMP_KEY = re.compile(f"({_BACKUP_KEY}|{_FILE_KEY}|{re.escape(_CLAIM_KEY)}){_TEMP_SUFFIX}")
+"""Only objects with these forms of keys are ever deleted: the place may have other things."""
+
+_DELETE_BATCH_SIZE = 200
+"""Objects that are deleted before the owner of the place is read again."""
+
+
+class RepositoryClaim(Struct, frozen=True):
+    """The writer of a place.
+
+    A restored copy of a server has the same `server`, but none of its `marks`: these are random
+    names of its data directory and its database. `run` is new for each backup.
+    """
+
+    server: str
+    marks: tuple[str, ...]
+    run: str
+
+
+class RepositoryListing(Struct):
+    """The backups of a place, the oldest first.
+
+    `names` also has those whose record cannot be read. `sizes` has the objects of all, by key.
+    """
+
+    names: list[str]
+    records: list[BackupRecord]
+    sizes: dict[str, int]
+
+    def unreadable(self) -> list[str]:
+        """Return the backups whose record is damaged, or from a later version."""
+        readable = {record.name for record in self.records}
+        return [name for name in self.names if name not in readable]
+
+    def faults(self) -> list[str]:
+        """Return a sentence for each record and archive that is known to be damaged."""
+        faults = [f"The record of {name} cannot be read." for name in self.unreadable()]
+        for record in self.records:
+            size = self.sizes.get(backup_key(record.name, ARCHIVE_SUFFIX))
+            if record.archive_damaged or size != record.archive.size:
+                faults.append(f"The archive of {record.name} is damaged or missing.")
+        return faults
+
+
+def backup_key(backup: str, suffix: str) -> str:
+    """Return the key of an object of a backup."""
+    return f"backups/{backup}{suffix}"
+
+
+def file_key(name: str) -> str:
+    """Return the key of one of people's files."""
+    return f"files/{name[:2]}/{name}.age"
+
+
+async def run_concurrently(items: Iterable[T], work: Callable[[T], Awaitable[object]]) -> None:
+    """Do `work` for several items at a time. After an error, begun work ends before it is raised.
+
+    Cancelling that work instead would leave its threads writing.
+    """
+    remaining = iter(items)
+    errors: list[Exception] = []
+
+    async def worker() -> None:
+        try:
+            for item in remaining:
+                await work(item)
+                if errors:
+                    return
+        except Exception as error:  # noqa: BLE001 - raised below
+            errors.append(error)
+
+    await asyncio.gather(*(worker() for _ in range(CONCURRENCY)))
+    if errors:
+        raise errors[0]
+
+
+class BackupRepository:
+    """The backups at `destination`. Objects pass through the local folder `work_dir`."""
+
+    def __init__(self, destination: BackupDestination, work_dir: Path) -> None:
+        self.destination = destination
+        self._work_dir = work_dir
+        self._claim: RepositoryClaim | None = None
+
+    @contextmanager
+    def temp_file(self) -> Generator[Path]:
+        """Return the path for a local file, which is deleted after the block."""
+        path = self._work_dir / f"{secrets.token_hex(8)}.part"
+        try:
+            yield path
+        finally:
+            path.unlink(missing_ok=True)
+
+    async def write(self, key: str, content: bytes) -> None:
+        """Store a small object."""
+        with self.temp_file() as path:
+            path.write_bytes(content)
+            await self.destination.put(key, path)
+
+    async def read(self, key: str) -> bytes | None:
+        """Return a small object, or None if there is none."""
+        with self.temp_file() as path:
+            return path.read_bytes() if await self.destination.get(key, path) else None
+
+    # Reading
+
+    async def list_backups(self) -> RepositoryListing:
+        """Return the backups that the place has."""
+        sizes = await self.destination.sizes("backups")
+        found = filter(None, (re.fullmatch(_BACKUP_KEY, key) for key in sizes))
+        names = sorted(
+            (each[1] for each in found if each[2] == RECORD_SUFFIX), key=parse_backup_number
+        )
+        records: dict[str, BackupRecord] = {}
+
+        async def load(name: str) -> None:
+            record = _try_decode(await self.read(backup_key(name, RECORD_SUFFIX)), BackupRecord)
+            if record and (record.format, record.name) == (RECORD_FORMAT, name):
+                records[name] = record
+
+        await run_concurrently(names, load)
+        return RepositoryListing(names, [records[name] for name in names if name in records], sizes)
+
+    async def list_files(self) -> dict[str, int]:
+        """Return the size of each of people's files, by its name at the place."""
+        return _file_sizes(await self.destination.sizes("files"))
+
+    async def required_files(self, record: BackupRecord) -> list[str] | None:
+        """Return the files that a backup needs, or None if their list is damaged."""
+        content = await self.read(backup_key(record.name, NEEDS_SUFFIX))
+        if content is None or hashlib.sha256(content).hexdigest() != record.needs.sha256:
+            return None
+        return content.decode().split()
+
+    # Writing
+
+    async def claim(self, server: str, marks: tuple[str, ...], *, used: bool, force: bool) -> None:
+        """Become the only writer of the place, and end any run that another process still makes.
+
+        `used` says that the server has made backups here before. `force` overrides all doubts but
+        one: a place never changes to another server. Raises `RepositoryError`.
+        """
+        name = self.destination.name
+        content = await self.read(_CLAIM_KEY)
+        claim = _try_decode(content, RepositoryClaim)
+        if claim is not None and claim.server != server:
+            raise RepositoryError(
+                f"{name} has the backups of another server.",
+                "Name another folder or prefix in place in section [backups].",
+            )
+        if not force:
+            if claim is not None and not set(claim.marks) & set(marks):
+                raise RepositoryError(
+                    f"Another copy of this server writes its backups to {name}."
+                    " Before a take-over, check how long this copy keeps backups.",
+                    TAKEOVER_REMEDIES["other_copy"],
+                )
+            if claim is None and (content is not None or (await self.list_backups()).names):
+                raise RepositoryError(
+                    f"{_CLAIM_KEY} in {name} is damaged or missing.",
+                    TAKEOVER_REMEDIES["owner_missing"],
+                )
+            if claim is None and used:
+                raise RepositoryError(
+                    f"The earlier backups are not in {name} any more.",
+                    TAKEOVER_REMEDIES["backups_missing"],
+                )
+        self._claim = RepositoryClaim(server, marks, secrets.token_hex(16))
+        await self.write(_CLAIM_KEY, msgspec.json.encode(self._claim))
+
+    async def require_claim(self) -> None:
+        """Raise `RepositoryError` if another process has claimed the place since this one did."""
+        assert self._claim is not None
+        if _try_decode(await self.read(_CLAIM_KEY), RepositoryClaim) != self._claim:
+            raise RepositoryError(
+                f"Another process has begun to write backups to {self.destination.name}.",
+                "Make sure that only one server uses this place.",
+            )
+
+    async def save(self, record: BackupRecord) -> None:
+        """Write the record of a backup whose objects are all stored."""
+        await self.require_claim()
+        content = msgspec.json.format(msgspec.json.encode(record), indent=2)
+        await self.write(backup_key(record.name, RECORD_SUFFIX), content + b"\n")
+
+    async def remove(self, names: Collection[str]) -> None:
+        """End backups. `sweep` deletes their objects."""
+        await self._delete([backup_key(name, RECORD_SUFFIX) for name in names])
+
+    async def sweep_backups(self) -> None:
+        """Delete the archives and lists that have no record, and drafts of them."""
+        sizes = await self.destination.sizes("backups")
+        await self._delete(
+            [
+                key
+                for key in sizes
+                if _TEMP_KEY.fullmatch(key)
+                or (
+                    (found := re.fullmatch(_BACKUP_KEY, key))
+                    and backup_key(found[1], RECORD_SUFFIX) not in sizes
+                )
+            ]
+        )
+
+    async def sweep(self, spare: Collection[str] = ()) -> list[str]:
+        """Delete everything that no backup needs, except for the files in `spare`.
+
+        Return a sentence for each backup that is not whole. If the needs of a backup are unknown,
+        all files stay.
+        """
+        await self.sweep_backups()
+        contents = await self.list_backups()
+        sizes = await self.destination.sizes("files")
+        files = _file_sizes(sizes)
+        unused = files.keys() - spare
+        faults, known = contents.faults(), not contents.unreadable()
+        for record in contents.records:
+            name = record.name
+            if (needs := await self.required_files(record)) is None:
+                faults.append(f"The list of the files of {name} is damaged or missing.")
+                known = False
+                continue
+            unused.difference_update(needs)
+            if missing := sum(need not in files for need in needs):
+                faults.append(f"{name} lacks {missing} of its {len(needs)} files.")
+        temp_keys = [key for key in sizes if _TEMP_KEY.fullmatch(key)]
+        await self._delete([*temp_keys, *map(file_key, unused if known else ())])
+        return faults
+
+    async def _delete(self, keys: list[str]) -> None:
+        for start in range(0, len(keys), _DELETE_BATCH_SIZE):
+            await self.require_claim()
+            await run_concurrently(
+                keys[start : start + _DELETE_BATCH_SIZE], self.destination.delete
+            )
+
+
+def _file_sizes(sizes: dict[str, int]) -> dict[str, int]:
+    return {
+        found[1]: size for key, size in sizes.items() if (found := re.fullmatch(_FILE_KEY, key))
+    }
+
+
+def _try_decode(content: bytes | None, kind: type[T]) -> T | None:
+    try:
+        return msgspec.json.decode(content or b"", type=kind)
+    except ValueError:
+        return None

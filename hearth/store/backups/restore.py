@@ -1,0 +1,349 @@
+"""Restores a backup into an empty data directory, after comparing each file with its hash."""
+
+import os
+import re
+import shutil
+import sqlite3
+from collections.abc import Callable, Generator, Iterator, Sequence
+from contextlib import contextmanager, suppress
+from datetime import datetime
+from pathlib import Path
+
+import lmdb
+import msgspec
+from msgspec import Struct
+
+from hearth.core.backups.manifest import (
+    BACKUP_FORMAT,
+    BLOB_LIST_FILE,
+    BLOBS_DIR,
+    CHECKSUM_FILE,
+    KEY_FILE,
+    MANIFEST_FILE,
+    MESSAGES_FILE,
+    METADATA_FILE,
+    BackupCounts,
+    BackupManifest,
+    FileDigest,
+)
+from hearth.core.ports.errors import StorageOpenError
+from hearth.store.backups.carry_over import (
+    carry_deletions,
+    get_shared_key,
+    immutable_uri,
+    is_outdated,
+    readonly_uri,
+)
+from hearth.store.backups.online import count_rows
+from hearth.store.data_directory import POSTGRES_ID_FILE, RESTORE_DIR
+from hearth.store.files.bucket import BucketListing, S3Bucket
+from hearth.store.files.bucket_claim import new_bucket_claim, save_bucket_claim
+from hearth.store.filesystem import FileCopier, digest_file, fsync_dir, make_private_dirs
+from hearth.store.free_space import disk_full_error, free_bytes
+from hearth.store.messages.backend import transfer_to_cassandra
+from hearth.store.metadata.backends import load_into_postgres
+from hearth.store.sql.migrate import load_migrations
+
+_ALLOWED_FILES = re.compile(
+    f"{re.escape(METADATA_FILE)}|{re.escape(MESSAGES_FILE)}|{KEY_FILE}|{re.escape(BLOB_LIST_FILE)}|tls/[^/]+"
+)
+"""Names that files of a backup may have."""
+
+_REQUIRED_FILES = {METADATA_FILE, MESSAGES_FILE, KEY_FILE, BLOB_LIST_FILE}
+
+_IDLE_MARGIN_S = 3600
+"""A manifest has the time at which its backup ended, but the metadata were copied earlier."""
+
+
+class RestoreResult(Struct):
+    """The restored data, and the damage in the backup.
+
+    `left_out` has files without a sound copy. `damaged_messages` (`CHANNEL/MESSAGE`) are hidden.
+    `bucket` is the place of the files, if the backup has only their list. `lost` has the files
+    that the server had lost before it made the backup.
+    """
+
+    counts: BackupCounts
+    left_out: list[str]
+    damaged_messages: tuple[str, ...]
+    bucket: str = ""
+    lost: tuple[str, ...] = ()
+    kept_deleted: int | None = None
+    """Accounts that stay deleted although the backup has them. None without newer data."""
+
+
+def _no_bucket(location: str) -> S3Bucket:
+    raise StorageOpenError(f"The files of this backup are in {location}.")
+
+
+def restore(
+    backup: Path,
+    data: Path,
+    *,
+    metadata: str | None = None,
+    messages: str | None = None,
+    map_size_bytes: int = 1 << 40,
+    reserve_bytes: int = 0,
+    without_damaged: bool = False,
+    open_bucket: Callable[[str], S3Bucket] = _no_bucket,
+    newer: Sequence[Path] = (),
+    require_newer: bool = False,
+) -> RestoreResult:
+    """Fill the empty directory `data`, which the caller has locked, with what `backup` has.
+
+    All files are written into one folder of it and hashed on the way. They move to their places
+    once they match the manifest. A restore that fails leaves nothing. One that is killed leaves the
+    folder, and no server starts beside it. `without_damaged` leaves out files that are damaged or
+    missing. `open_bucket` returns the bucket of a backup that has only the list of its files.
+    `metadata` is the address of an empty PostgreSQL database for the metadata, and `messages` that
+    of an empty Cassandra keyspace for the messages. Raises Unusable, StorageFull, OSError.
+    """
+    manifest = read_manifest(backup)
+    bucket = open_bucket(manifest.bucket) if manifest.bucket else None
+    needed_bytes = sum(digest.size for digest in manifest.files.values())
+    needed_bytes += 0 if bucket is not None else manifest.counts.blob_bytes
+    if free_bytes(data) < needed_bytes + reserve_bytes:
+        raise disk_full_error(data, needed_bytes + reserve_bytes)
+    with staging_directory(data) as stage:
+        copier = FileCopier(stage, reserve_bytes=reserve_bytes)
+        for name, digest in manifest.files.items():
+            make_private_dirs((stage / name).parent)
+            if not (backup / name).is_file():
+                raise StorageOpenError(f"{backup / name} is missing from the backup.")
+            if copier.copy(backup / name, stage / name) != digest:
+                raise StorageOpenError(
+                    f"{backup / name} is damaged: its bytes are not the manifest's."
+                )
+        newer = select_newer(stage, manifest, newer, required=require_newer)
+        if bucket is None:
+            skipped = _copy_blobs(copier, backup, stage, manifest, without_damaged)
+        else:
+            skipped = _find_blobs(bucket, stage, without_damaged)
+            save_bucket_claim(stage, new_bucket_claim(manifest.bucket))
+        deleted = finalize_restore(stage, manifest, metadata, messages, map_size_bytes, newer)
+    return RestoreResult(
+        manifest.counts,
+        skipped,
+        manifest.damaged_messages,
+        manifest.bucket,
+        manifest.lost,
+        deleted,
+    )
+
+
+@contextmanager
+def staging_directory(
+    data: Path, resumable: Callable[[BaseException], bool] | None = None
+) -> Generator[Path]:
+    """Return a folder in `data`, whose contents move to `data` if the block succeeds.
+
+    People's files stay in the folder after an error that is `resumable`. The next call with this
+    argument finds them there, and keeps them until it succeeds.
+    """
+    stage = data / RESTORE_DIR
+    _clear(stage, keep_files=resumable is not None)
+    resumed = stage.exists()
+    make_private_dirs(stage)
+    try:
+        yield stage
+        os.sync()
+    except BaseException as error:
+        with suppress(OSError):
+            _clear(stage, keep_files=resumed or (resumable is not None and resumable(error)))
+        raise
+    for path in list(stage.iterdir()):
+        path.rename(data / path.name)
+    fsync_dir(data)
+    # No server starts on the directory before this.
+    stage.rmdir()
+    fsync_dir(data)
+
+
+def _clear(stage: Path, *, keep_files: bool) -> None:
+    if not keep_files or not any((stage / BLOBS_DIR).glob("*/*/*")):
+        shutil.rmtree(stage, ignore_errors=True)
+        return
+    for path in list(stage.iterdir()):
+        if not path.is_dir():
+            path.unlink()
+        elif path.name != BLOBS_DIR:
+            shutil.rmtree(path)
+
+
+def finalize_restore(
+    stage: Path,
+    manifest: BackupManifest,
+    metadata: str | None,
+    messages: str | None,
+    map_size_bytes: int,
+    newer: Sequence[Path] = (),
+) -> int | None:
+    """Count the restored stores, and bring them into a database and a keyspace if there are any.
+
+    Accounts that were deleted in the directories `newer` stay deleted. Return their number, or None
+    if none of these has readable data of the same server.
+    """
+    (stage / BLOB_LIST_FILE).unlink()
+    _verify_counts(stage, manifest)
+    deleted = _reapply_deletions(stage, newer)
+    if metadata is not None:
+        load_into_postgres(stage / METADATA_FILE, stage / POSTGRES_ID_FILE, metadata)
+    if messages is not None:
+        transfer_to_cassandra(stage, messages, map_size_bytes)
+    return deleted
+
+
+def select_newer(
+    stage: Path, manifest: BackupManifest, candidates: Sequence[Path], *, required: bool
+) -> list[Path]:
+    """Return the directories with data of the same server that are not older than the backup.
+
+    With `required`, any other directory raises Unusable.
+    """
+    selected: list[Path] = []
+    for data in candidates:
+        if (problem := _why_not_newer(data, stage, manifest)) is None:
+            selected.append(data)
+        elif required:
+            raise StorageOpenError(
+                f"{data} {problem}. Name newer data of this server, or omit --newer."
+            )
+    return selected
+
+
+def _why_not_newer(data: Path, stage: Path, manifest: BackupManifest) -> str | None:
+    if get_shared_key(data, stage) is None:
+        return "belongs to another server than the backup"
+    written = (data / METADATA_FILE).stat().st_mtime
+    with suppress(FileNotFoundError):
+        written = max(written, (data / f"{METADATA_FILE}-wal").stat().st_mtime)
+    was_idle = written + _IDLE_MARGIN_S < datetime.fromisoformat(manifest.made_at).timestamp()
+    if is_outdated(_metadata_uri(data), _metadata_uri(stage), was_idle=was_idle):
+        return "is older than the backup"
+    return None
+
+
+def _metadata_uri(data: Path) -> str:
+    return (readonly_uri if (data / f"{METADATA_FILE}-wal").exists() else immutable_uri)(
+        data / METADATA_FILE
+    )
+
+
+def _reapply_deletions(stage: Path, newer: Sequence[Path]) -> int | None:
+    counts: list[int] = []
+    for data in newer:
+        if (key := get_shared_key(data, stage)) is not None:
+            count = carry_deletions(_metadata_uri(data), stage / METADATA_FILE, key)
+            counts += [] if count is None else [count]
+    return sum(counts) if counts else None
+
+
+def read_manifest(backup: Path) -> BackupManifest:
+    """Return the manifest of a backup that this version can restore. Raises Unusable."""
+    path = backup / MANIFEST_FILE
+    if not path.is_file() or not (backup / CHECKSUM_FILE).is_file():
+        raise StorageOpenError(f"{backup} is no complete backup: it has no {MANIFEST_FILE}.")
+    damaged = StorageOpenError(f"{path} is damaged.")
+    if (
+        backup / CHECKSUM_FILE
+    ).read_bytes() != f"{digest_file(path).sha256}  {MANIFEST_FILE}\n".encode():
+        raise damaged
+    try:
+        form = msgspec.json.decode(path.read_bytes(), type=dict[str, msgspec.Raw])
+        if msgspec.json.decode(form["format"]) != BACKUP_FORMAT:
+            raise StorageOpenError(
+                f"{backup} was made by a newer version of Hearth; restore it with that."
+            )
+        manifest = msgspec.json.decode(path.read_bytes(), type=BackupManifest)
+    except (KeyError, msgspec.DecodeError) as error:
+        raise damaged from error
+    if unknown := sorted(set(manifest.schema) - {each.name for each in load_migrations()}):
+        raise StorageOpenError(
+            f"{backup} was made by a newer version of Hearth, {manifest.version}"
+            f" ({', '.join(unknown)}); restore it with that version."
+        )
+    if not manifest.files.keys() >= _REQUIRED_FILES or not all(
+        map(_ALLOWED_FILES.fullmatch, manifest.files)
+    ):
+        raise damaged
+    return manifest
+
+
+def _copy_blobs(
+    copier: FileCopier, backup: Path, stage: Path, manifest: BackupManifest, without_damaged: bool
+) -> list[str]:
+    """Copy every file of the list. Return those that are left out."""
+    skipped: list[str] = []
+    count = size = 0
+    (stage / BLOBS_DIR).mkdir(mode=0o700)
+    for name, length in read_blob_list(stage / BLOB_LIST_FILE):
+        location = Path(BLOBS_DIR, name[:2], name[2:4], name)
+        count, size = count + 1, size + length
+        if (backup / location).is_file():
+            make_private_dirs((stage / location).parent)
+            if copier.copy(backup / location, stage / location) == FileDigest(length, name):
+                continue
+            (stage / location).unlink()
+        if not without_damaged:
+            raise StorageOpenError(
+                f"{backup / location} is damaged or missing; --without-damaged leaves such files out."
+            )
+        skipped.append(name)
+    found = (manifest.counts.blobs, manifest.counts.blob_bytes)
+    if (count, size) != found:
+        raise StorageOpenError(
+            f"{backup / BLOB_LIST_FILE} names {count} files, the manifest {found[0]}."
+        )
+    return skipped
+
+
+def _find_blobs(bucket: S3Bucket, stage: Path, without_damaged: bool) -> list[str]:
+    """Look for every file of the list in the bucket. Return those that are left out."""
+    skipped: list[str] = []
+    listing = BucketListing(bucket, check=lambda: None)
+    folder, sizes = "", dict[str, int]()
+    for name, length in read_blob_list(stage / BLOB_LIST_FILE):
+        if folder != name[:2]:
+            folder = name[:2]
+            sizes = listing.sizes(folder)
+        if sizes.get(name) == length:
+            continue
+        if not without_damaged:
+            raise StorageOpenError(
+                f"File {name} is damaged or missing in {bucket.location.name}; --without-damaged"
+                " leaves such files out."
+            )
+        skipped.append(name)
+    return skipped
+
+
+def read_blob_list(path: Path) -> Iterator[tuple[str, int]]:
+    """Yield the hash and size of each file in a list."""
+    with path.open() as lines:
+        for line in lines:
+            name, _, size = line.partition(" ")
+            yield name, int(size)
+
+
+def _verify_counts(stage: Path, manifest: BackupManifest) -> None:
+    """Raise Unusable if the stores do not have the counts of the manifest."""
+    metadata = stage / METADATA_FILE
+    sql = sqlite3.connect(f"{metadata.absolute().as_uri()}?immutable=1", uri=True)
+    try:
+        counts = count_rows(sql)
+    except sqlite3.Error as error:
+        raise StorageOpenError(f"{metadata} cannot be read: {error}.") from error
+    finally:
+        sql.close()
+    try:
+        folder = (stage / MESSAGES_FILE).parent
+        with lmdb.open(str(folder), readonly=True, lock=False, max_dbs=16) as env, env.begin() as t:
+            messages = t.stat(env.open_db(b"messages", txn=t, create=False))["entries"]
+    except lmdb.Error as error:
+        raise StorageOpenError(f"{stage / MESSAGES_FILE} cannot be read: {error}.") from error
+    known = manifest.counts
+    found = (messages, *counts)
+    if found != (known.messages, known.channels, known.guilds, known.users):
+        raise StorageOpenError(
+            f"The restored data has other numbers of messages and users than {MANIFEST_FILE}."
+        )

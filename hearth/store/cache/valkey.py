@@ -1,0 +1,103 @@
+"""A shelf in Valkey or Redis. Names are keyed hashes there, and values are encrypted."""
+
+import math
+import os
+from collections.abc import AsyncIterator, Sequence
+from typing import Any
+
+from cryptography.exceptions import InvalidTag
+from cryptography.hazmat.primitives.ciphers.aead import ChaCha20Poly1305
+
+from hearth.core.encryption import keyed_hash
+from hearth.core.ports.cache import CacheEntry
+from hearth.core.ports.errors import StorageOpenError, StorageUnavailableError
+from hearth.store.cache.connection import Command, ValkeyConnection, connect_to_primary
+from hearth.store.cache.url import ValkeyOptions
+from hearth.store.health import StoreHealth
+
+_NONCE_BYTES = 12
+
+_SCAN_COUNT = 200
+"""Keys that one request looks at."""
+
+
+class ValkeyCache:
+    """Implements the `SharedCache` port, and connects at first use.
+
+    `key` is the secret key of the server. Servers with different keys share nothing.
+    """
+
+    def __init__(
+        self, servers: ValkeyOptions, key: bytes, health: StoreHealth | None = None
+    ) -> None:
+        self._health = health or StoreHealth()
+        self._servers = servers
+        self._key = key
+        self._prefix = f"hearth:{keyed_hash(key, 'shelf prefix', b'').hex()[:16]}"
+        self._connection: ValkeyConnection | None = None
+
+    async def put(self, group: str, values: Sequence[CacheEntry]) -> None:
+        # A primary that has become a replica refuses even the deletion of nothing.
+        await self._execute(
+            [self._write_command(group, value) for value in values] or [("DEL", self._prefix)]
+        )
+
+    async def scan(self, group: str) -> AsyncIterator[list[bytes]]:
+        cursor, pattern = b"0", f"{self._prefix}:{group}:*"
+        while True:
+            [(cursor, cache_keys)] = await self._execute(
+                [("SCAN", cursor, "MATCH", pattern, "COUNT", _SCAN_COUNT)]
+            )
+            if cache_keys:
+                [found] = await self._execute([("MGET", *cache_keys)])
+                yield [each for each in map(self._decrypt, cache_keys, found) if each is not None]
+            if cursor == b"0":
+                return
+
+    async def pop(self, group: str, name: bytes) -> bytes | None:
+        cache_key = self._cache_key(group, name)
+        [found] = await self._execute([("GETDEL", cache_key)])
+        return self._decrypt(cache_key, found)
+
+    async def close(self) -> None:
+        connection, self._connection = self._connection, None
+        if connection is not None:
+            await connection.close()
+
+    async def _execute(self, commands: Sequence[Command]) -> list[Any]:
+        try:
+            self._connection = self._connection or await connect_to_primary(self._servers)
+            responses = await self._connection.execute(commands)
+        except BaseException as error:
+            await self.close()
+            if isinstance(error, StorageOpenError):
+                self._health.failed(error)
+                raise StorageUnavailableError(str(error), "counters away", 1.0) from error
+            raise
+        self._health.succeeded()
+        return responses
+
+    def _cache_key(self, group: str, name: bytes) -> bytes:
+        return f"{self._prefix}:{group}:{keyed_hash(self._key, 'shelf name', name).hex()[:32]}".encode()
+
+    def _cipher(self, cache_key: bytes) -> ChaCha20Poly1305:
+        return ChaCha20Poly1305(keyed_hash(self._key, "shelf value", cache_key))
+
+    def _write_command(self, group: str, entry: CacheEntry) -> Command:
+        cache_key = self._cache_key(group, entry.name)
+        if entry.ttl_s <= 0:
+            return "DEL", cache_key
+        nonce = os.urandom(_NONCE_BYTES)
+        sealed = nonce + self._cipher(cache_key).encrypt(nonce, entry.value, None)
+        return "SET", cache_key, sealed, "PX", math.ceil(entry.ttl_s * 1000)
+
+    def _decrypt(self, cache_key: bytes, sealed: bytes | None) -> bytes | None:
+        """Return a value, or None if it is missing or was changed."""
+        if sealed is None:
+            return None
+        try:
+            return self._cipher(cache_key).decrypt(
+                sealed[:_NONCE_BYTES], sealed[_NONCE_BYTES:], None
+            )
+        except (InvalidTag, ValueError):
+            return None

@@ -1,0 +1,182 @@
+"""The tables in Cassandra, and how rows of the local copy are stored in them.
+
+    changes   (part), n                      each transaction: its time, and what it changed
+    messages  (channel_id, bucket), id, item   records, pins, reactions
+    epochs    (log), epoch                   the first row of `changes` of each start
+    server    (name)                         the ID of the data directory, and places in `changes`
+
+A bucket has the messages of 12.4 days. An item is empty for the record of a message. Otherwise,
+its first byte tells the table (`ITEMS`), and the rest is the key within it.
+
+The time of a write is `epoch << 40 | counter`. So a write of a later owner wins, whatever the
+clocks say. All forms are permanent: append to them, never change them.
+"""
+
+import struct
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import Any
+
+import msgspec
+from msgspec import Struct
+
+from hearth.core.ports.errors import StorageOpenError
+
+TABLES = (
+    "CREATE TABLE IF NOT EXISTS {}.changes (part bigint, n bigint, at bigint, changes blob,"
+    " journal bigint, PRIMARY KEY (part, n))",
+    "CREATE TABLE IF NOT EXISTS {}.messages (channel_id bigint, bucket int, id bigint, item blob,"
+    " value blob, PRIMARY KEY ((channel_id, bucket), id, item))"
+    " WITH CLUSTERING ORDER BY (id DESC, item ASC)",
+    "CREATE TABLE IF NOT EXISTS {}.epochs (log int, epoch bigint, first bigint,"
+    " PRIMARY KEY (log, epoch))",
+    "CREATE TABLE IF NOT EXISTS {}.server (name text PRIMARY KEY, value text)",
+)
+
+LOCAL_TABLES = (
+    b"messages",
+    b"journal",
+    b"nonces",
+    b"purged",
+    b"pins",
+    b"tallies",
+    b"marks",
+    b"newest",
+)
+"""The tables of the local copy. A change stores the place in this list."""
+
+MESSAGES, JOURNAL, PURGED, PINS, TALLIES, MARKS = 0, 1, 3, 4, 5, 6
+
+ATTACHED = (PINS, TALLIES, MARKS)
+"""Tables whose keys begin with the key of a message."""
+
+ITEMS = {MESSAGES: b"", PINS: b"p", TALLIES: b"t", MARKS: b"m"}
+
+_TABLE_OF = {item: number for number, item in ITEMS.items()}
+
+EPOCH_BITS = 40
+
+PART_BITS = 12
+"""Bits of a row's number that do not count for its part."""
+
+INSERT_CHANGES = (
+    "INSERT INTO {}.changes (part, n, at, changes, journal) VALUES (?, ?, ?, ?, ?)"
+    " USING TIMESTAMP ?"
+)
+INSERT_ITEM = (
+    "INSERT INTO {}.messages (channel_id, bucket, id, item, value) VALUES (?, ?, ?, ?, ?)"
+    " USING TIMESTAMP ?"
+)
+DELETE_ITEM = (
+    "DELETE FROM {}.messages USING TIMESTAMP ?"
+    " WHERE channel_id = ? AND bucket = ? AND id = ? AND item = ?"
+)
+DELETE_MESSAGE = (
+    "DELETE FROM {}.messages USING TIMESTAMP ? WHERE channel_id = ? AND bucket = ? AND id = ?"
+)
+DELETE_BUCKET = "DELETE FROM {}.messages USING TIMESTAMP ? WHERE channel_id = ? AND bucket = ?"
+
+POSITION_KEY = b"cassandra"
+"""The key of a `ReplicaPosition` in the table `meta` of the local copy."""
+
+
+class ReplicaPosition(Struct, frozen=True, array_like=True):
+    """The last transaction that the local copy has. `id` names the data directory.
+
+    `journal` is the last row of the journal.
+    """
+
+    id: str
+    n: int = 0
+    at: int = 0
+    journal: int = 0
+
+
+Changes = Mapping[tuple[int, bytes], bytes | None]
+"""Values by table and key; None for a deletion. Deleting a message deletes all that is attached."""
+
+_VERSION = b"\x01"
+_MAX_TOKEN = (1 << 63) - 1
+
+_key = struct.Struct(">QQ")
+_encode = msgspec.msgpack.Encoder().encode
+_decode = msgspec.msgpack.Decoder(list[tuple[int, bytes, bytes | None]]).decode
+
+
+def encode_changes(changes: Changes) -> bytes:
+    """Return the changes of a transaction as they are stored."""
+    deleted = {
+        key for (table, key), value in changes.items() if table == MESSAGES and value is None
+    }
+    rows = [
+        (table, key, value)
+        for (table, key), value in changes.items()
+        if not (deleted and table in ATTACHED and key[: _key.size] in deleted)
+    ]
+    return _VERSION + _encode(rows)
+
+
+def decode_changes(stored: bytes) -> Changes:
+    """Return the changes of a transaction. Raises `StorageOpenError` if they are damaged."""
+    try:
+        if stored[:1] != _VERSION:
+            raise ValueError(f"its version {stored[:1].hex()} is unknown")
+        return {(table, key): value for table, key, value in _decode(stored[1:])}
+    except ValueError as error:
+        raise StorageOpenError(f"A row of changes in Cassandra cannot be read: {error}.") from error
+
+
+def changes_partition(n: int) -> int:
+    """Return the part that has row `n` of the changes."""
+    return n >> PART_BITS
+
+
+def split_message_key(key: bytes) -> tuple[int, int, int]:
+    """Return the channel, the bucket and the ID of a message by its key."""
+    channel_id, id = _key.unpack_from(key)
+    return channel_id, id >> 52, id
+
+
+def build_statements(
+    changes: Changes, at: int
+) -> Iterator[tuple[tuple[int, int], str, Sequence[Any]]]:
+    """Yield the statements that write changes to the table `messages`, each with its partition.
+
+    The purge of a channel deletes whole partitions. Cassandra refuses to read a range with 100,000
+    marks of deletions, and each message that is deleted alone leaves two.
+    """
+    deleted = {
+        key for (table, key), value in changes.items() if table == MESSAGES and value is None
+    }
+    purged = {key for table, key in changes if table == PURGED}
+    dropped: set[tuple[int, int]] = set()
+    for (table, key), value in changes.items():
+        item = ITEMS.get(table)
+        if item is None:
+            continue
+        message, rest = key[: _key.size], key[_key.size :]
+        primary_key = split_message_key(key)
+        partition = primary_key[:2]
+        if table == MESSAGES and value is None and key[:8] in purged:
+            if partition not in dropped:
+                dropped.add(partition)
+                yield partition, DELETE_BUCKET, (at, *partition)
+        elif table == MESSAGES and value is None:
+            yield partition, DELETE_MESSAGE, (at, *primary_key)
+        elif message in deleted:
+            continue
+        elif value is None:
+            yield partition, DELETE_ITEM, (at, *primary_key, item + rest)
+        else:
+            yield partition, INSERT_ITEM, (*primary_key, item + rest, value, at)
+
+
+def local_row(channel_id: int, id: int, item: bytes) -> tuple[int, bytes]:
+    """Return the table and the key of the local copy for a row of the table `messages`."""
+    return _TABLE_OF[item[:1]], _key.pack(channel_id, id) + item[1:]
+
+
+def token_ranges(count: int) -> Iterable[tuple[int, int]]:
+    """Return ranges that together have all partitions, as (above, up to)."""
+    step = (1 << 64) // count
+    edges = [number * step - (1 << 63) for number in range(count)]
+    return zip(edges, [*edges[1:], _MAX_TOKEN], strict=True)

@@ -1,0 +1,69 @@
+"""The address of a Cassandra keyspace, as the setting `messages` has it."""
+
+from urllib.parse import parse_qsl, unquote, urlsplit
+
+from msgspec import Struct
+
+from hearth.core.ports.errors import StorageOpenError
+
+DEFAULT_PORT = 9042
+
+_OPTIONS = {"datacenter"}
+
+_INVALID_URL = (
+    "messages in section [storage] is not a valid address. It must be"
+    " cassandra://USER:PASSWORD@HOST1,HOST2/KEYSPACE. Write special characters in the password as"
+    " % and two digits, such as %40 for @. The only option is ?datacenter=NAME."
+)
+
+
+class KeyspaceLocation(Struct, frozen=True):
+    """A keyspace and the hosts that lead to it."""
+
+    hosts: tuple[str, ...]
+    keyspace: str
+    port: int = DEFAULT_PORT
+    user: str | None = None
+    password: str = ""
+    datacenter: str | None = None
+
+    @property
+    def name(self) -> str:
+        """The place for people, without the password."""
+        return f"the Cassandra keyspace {self.keyspace} on {', '.join(self.hosts)}"
+
+
+def parse_cassandra_url(url: str) -> KeyspaceLocation:
+    """Return the parts of an address.
+
+    Raises `StorageOpenError` with a text that has no part of it.
+    """
+    try:
+        parts = urlsplit(url)
+        login, _, hosts = parts.netloc.rpartition("@")
+        hosts, _, port = hosts.partition(":")
+        user, _, password = login.partition(":")
+        options = dict(parse_qsl(parts.query, strict_parsing=True)) if parts.query else {}
+        location = KeyspaceLocation(
+            hosts=tuple(hosts.split(",")),
+            keyspace=parts.path.removeprefix("/"),
+            port=int(port or DEFAULT_PORT),
+            user=unquote(user) or None,
+            password=unquote(password),
+            **options,
+        )
+    except (TypeError, ValueError):
+        raise StorageOpenError(_INVALID_URL) from None
+    is_valid = (
+        location.keyspace.isidentifier()
+        and location.keyspace.isascii()
+        and location.keyspace.islower()
+    )
+    if (
+        not is_valid
+        or len(location.keyspace) > 48
+        or not all(location.hosts)
+        or not options.keys() <= _OPTIONS
+    ):
+        raise StorageOpenError(_INVALID_URL)
+    return location

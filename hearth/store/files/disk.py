@@ -1,0 +1,329 @@
+"""Files on the local disk: `ab/cd/<hash>` below one directory.
+
+A file is written in `tmp` and then renamed. Its modification time says when it was put or touched
+last. The next start deletes what a crash has left in `tmp`.
+"""
+
+import asyncio
+import fcntl
+import hashlib
+import os
+import secrets
+import threading
+from collections.abc import AsyncIterable, AsyncIterator, Callable
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from functools import partial
+from pathlib import Path
+from typing import TypeVar
+
+from hearth.core.messages.files.blobs import CHUNK_BYTES, Blob, BlobNotFoundError, BlobTooLargeError
+from hearth.store.files.scrub import HASH_PREFIXES, Scrubber, ScrubStoppedError
+from hearth.store.filesystem import fsync_dir
+from hearth.store.free_space import NO_SPACE_ERRNOS, disk_full_error, free_bytes
+
+T = TypeVar("T")
+
+WRITE_BUFFER_BYTES = 256 * 1024
+"""Bytes that are collected for one write."""
+
+SPACE_CHECK_BYTES = 16 << 20
+"""Bytes after which the free disk space is checked again."""
+
+THREADS = 4
+
+SCRUB_BATCH_SIZE = 2
+"""Folders of 256 that are compared each hour: all of them within 5.3 days."""
+
+
+class DiskBlobStore:
+    """`BlobStore` below `path`.
+
+    Several workers of one server may write there. Each has a `temp_dir` directory of its own.
+
+    `put` raises `StorageFullError` while less than `reserve_bytes` are free on the disk.
+    """
+
+    def __init__(
+        self,
+        path: Path,
+        *,
+        wall: Callable[[], float],
+        reserve_bytes: int = 0,
+        temp_dir: str = "tmp",
+    ) -> None:
+        self._path = path
+        self._wall = wall
+        self._reserve_bytes = reserve_bytes
+        self._temp_dir = path / temp_dir
+        self._temp_dir.mkdir(mode=0o700, parents=True, exist_ok=True)
+        self._lock = _DirectoryLock(path)
+        """Held while a file appears, is touched or is deleted; no file in use is deleted."""
+        self.scrubber = Scrubber(path, wall)
+        self._threads = ThreadPoolExecutor(THREADS, thread_name_prefix="blobs")
+        path.chmod(0o700)
+        for leftover in self._temp_dir.iterdir():
+            leftover.unlink()
+
+    async def put(
+        self, chunks: AsyncIterable[bytes], max_bytes: int, *, under: bytes | None = None
+    ) -> Blob:
+        temp_file = await self._run(self._create_temp_file)
+        try:
+            buffer, size = bytearray(), 0
+            async for chunk in chunks:
+                size += len(chunk)
+                if size > max_bytes:
+                    raise BlobTooLargeError
+                buffer += chunk
+                if len(buffer) >= WRITE_BUFFER_BYTES:
+                    await self._run(partial(temp_file.write, bytes(buffer)))
+                    buffer.clear()
+            await self._run(partial(temp_file.write, bytes(buffer)))
+            return await self._run(partial(self._commit, temp_file, under))
+        except BaseException:
+            # Not awaited, because a cancelled caller must not wait. The draft has its own lock.
+            self._submit(temp_file.discard)
+            raise
+
+    async def touch(self, hash: bytes) -> bool:
+        return await self._run(partial(self._touch, self._blob_path(hash)))
+
+    async def size(self, hash: bytes) -> int | None:
+        return await self._run(partial(_size, self._blob_path(hash)))
+
+    async def read(
+        self, hash: bytes, start: int = 0, end: int | None = None
+    ) -> AsyncIterator[bytes]:
+        # The open file stays readable, also if it is deleted meanwhile.
+        try:
+            file = await self._run(
+                partial(os.open, self._blob_path(hash), os.O_RDONLY | os.O_CLOEXEC)
+            )
+        except FileNotFoundError:
+            raise BlobNotFoundError from None
+        try:
+            offset = start
+            while end is None or offset < end:
+                length = CHUNK_BYTES if end is None else min(CHUNK_BYTES, end - offset)
+                chunk = await self._run(partial(os.pread, file, length, offset))
+                if not chunk:
+                    return
+                offset += len(chunk)
+                yield chunk
+        finally:
+            # In a thread, after a read that a cancelled caller may have left running.
+            self._submit(partial(os.close, file))
+
+    async def local_path(self, hash: bytes) -> str:
+        path = self._blob_path(hash)
+        if await self._run(partial(_size, path)) is None:
+            raise BlobNotFoundError
+        return str(path)
+
+    async def iter_older_than(self, cutoff: float) -> AsyncIterator[list[bytes]]:
+        for name in [f"{i:02x}" for i in range(256)]:
+            found = await self._run(partial(self._older, self._path / name, cutoff))
+            if found:
+                yield found
+
+    async def delete(self, hash: bytes, cutoff: float) -> bool:
+        return await self._run(partial(self._delete, self._blob_path(hash), cutoff))
+
+    async def trim(self, max_bytes: int) -> int:
+        return await self._run(partial(self._trim, max_bytes))
+
+    async def verify_all(self) -> None:
+        for folder in HASH_PREFIXES:
+            await asyncio.to_thread(self.scrubber.scrub, folder)
+
+    async def verify_batch(self) -> None:
+        with suppress(ScrubStoppedError):
+            for folder in self.scrubber.oldest(SCRUB_BATCH_SIZE):
+                await asyncio.to_thread(self.scrubber.scrub_throttled, folder)
+
+    def damaged(self) -> list[bytes]:
+        return [bytes.fromhex(name) for name in self.scrubber.damaged()]
+
+    async def close(self) -> None:
+        self.scrubber.stop()
+        await asyncio.to_thread(self._threads.shutdown)
+
+    # Called in threads
+
+    async def _run(self, work: Callable[[], T]) -> T:
+        try:
+            return await asyncio.get_running_loop().run_in_executor(self._threads, work)
+        except OSError as error:
+            if error.errno in NO_SPACE_ERRNOS:
+                raise disk_full_error(self._path) from error
+            raise
+
+    def _submit(self, work: Callable[[], None]) -> None:
+        try:
+            self._threads.submit(work)
+        except RuntimeError:  # closed already
+            work()
+
+    def _create_temp_file(self) -> "_TempFile":
+        self._require_space()
+        return _TempFile(self._temp_dir / secrets.token_hex(16), self._require_space)
+
+    def _require_space(self) -> None:
+        if free_bytes(self._path) < self._reserve_bytes:
+            raise disk_full_error(self._path, self._reserve_bytes)
+
+    def _commit(self, temp_file: "_TempFile", under: bytes | None) -> Blob:
+        """Flush, then rename, so that a file appears complete or not at all."""
+        blob = temp_file.finish()
+        path = self._blob_path(under or blob.hash)
+        with self._lock:
+            damaged = self.scrubber.is_damaged(path.name)
+            if not damaged and self._touch_locked(path):
+                temp_file.discard()
+                return blob
+            for folder in (path.parent.parent, path.parent):
+                with suppress(FileExistsError):
+                    folder.mkdir(mode=0o700)
+                    fsync_dir(folder.parent)
+            temp_file.move(path)
+            self._update_mtime(path)
+            fsync_dir(path.parent)
+            if damaged:
+                self.scrubber.record(path.name, damaged=False)
+        return blob
+
+    def _touch(self, path: Path) -> bool:
+        with self._lock:
+            return self._touch_locked(path)
+
+    def _touch_locked(self, path: Path) -> bool:
+        try:
+            self._update_mtime(path)
+        except FileNotFoundError:
+            return False
+        return True
+
+    def _update_mtime(self, path: Path) -> None:
+        now = self._wall()
+        os.utime(path, (now, now))
+
+    def _delete(self, path: Path, than: float) -> bool:
+        with self._lock:
+            try:
+                if path.stat().st_mtime >= than:
+                    return False
+                path.unlink()
+            except FileNotFoundError:
+                return False
+            self.scrubber.record(path.name, damaged=False)
+            return True
+
+    def _older(self, folder: Path, than: float) -> list[bytes]:
+        found: list[bytes] = []
+        with suppress(FileNotFoundError):
+            for inner in folder.iterdir():
+                for file in inner.iterdir():
+                    with suppress(FileNotFoundError, ValueError):
+                        if file.stat().st_mtime < than:
+                            found.append(bytes.fromhex(file.name))
+        return found
+
+    def _trim(self, max_bytes: int) -> int:
+        found: list[tuple[float, int, Path]] = []
+        for file in self._path.glob("[0-9a-f][0-9a-f]/*/*"):
+            with suppress(FileNotFoundError):
+                status = file.stat()
+                found.append((status.st_mtime, status.st_size, file))
+        found.sort()
+        total = sum(size for _, size, _ in found)
+        for touched, size, file in found[:-1]:
+            if total <= max_bytes:
+                break
+            with self._lock, suppress(FileNotFoundError):
+                if file.stat().st_mtime == touched:
+                    file.unlink()
+                    total -= size
+        return total
+
+    def _blob_path(self, hash: bytes) -> Path:
+        name = hash.hex()
+        return self._path / name[:2] / name[2:4] / name
+
+
+class _DirectoryLock:
+    """A lock on a directory for the threads of all workers."""
+
+    def __init__(self, path: Path) -> None:
+        self._path = path
+        self._threads = threading.Lock()
+        self._directory = 0
+
+    def __enter__(self) -> None:
+        self._threads.acquire()
+        try:
+            self._directory = os.open(self._path, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
+            fcntl.flock(self._directory, fcntl.LOCK_EX)
+        except OSError:
+            self._threads.release()
+            raise
+
+    def __exit__(self, *error: object) -> None:
+        os.close(self._directory)  # This also releases the lock.
+        self._threads.release()
+
+
+class _TempFile:
+    """A file that is being written. Another thread may call `discard` at any time."""
+
+    def __init__(self, path: Path, check_space: Callable[[], None]) -> None:
+        self._path = path
+        self._check_space = check_space
+        self._hash = hashlib.sha256()
+        self._size = 0
+        self._checked_size = 0
+        self._lock = threading.Lock()
+        flags = os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC
+        self._file: int | None = os.open(path, flags, 0o600)
+
+    def write(self, data: bytes) -> None:
+        """Append `data`."""
+        with self._lock:
+            if self._file is None:
+                return
+            if self._size - self._checked_size >= SPACE_CHECK_BYTES:
+                self._check_space()
+                self._checked_size = self._size
+            self._hash.update(data)
+            self._size += len(data)
+            view = memoryview(data)
+            while view:
+                view = view[os.write(self._file, view) :]
+
+    def finish(self) -> Blob:
+        """Flush and close the file. Return its hash and size."""
+        with self._lock:
+            assert self._file is not None
+            os.fsync(self._file)
+            os.close(self._file)
+            self._file = None
+            return Blob(self._hash.digest(), self._size)
+
+    def move(self, path: Path) -> None:
+        """Move the file to its place."""
+        self._path.rename(path)
+
+    def discard(self) -> None:
+        """Delete the file."""
+        with self._lock:
+            if self._file is not None:
+                os.close(self._file)
+                self._file = None
+            self._path.unlink(missing_ok=True)
+
+
+def _size(path: Path) -> int | None:
+    try:
+        return path.stat().st_size
+    except FileNotFoundError:
+        return None

@@ -1,0 +1,96 @@
+"""Tries what an S3 server does with signed addresses. Servers differ, and some are too lenient.
+
+The functions wait for the network. They raise `OSError` if the server cannot be reached.
+"""
+
+from collections.abc import Mapping
+from contextlib import closing
+from http.client import HTTPConnection, HTTPException, HTTPMessage, HTTPSConnection
+from typing import NamedTuple
+from urllib.parse import urlsplit
+
+from hearth.core.messages.files.s3_signing import url_origin
+from hearth.store.files.bucket_errors import parse_error_code
+from hearth.store.files.presigned_urls import COPY_SOURCE_HEADER, CopyGuard, UrlPresigner
+
+PROBE_CONTENT = b"Hearth tries signed addresses with this object.\n"
+
+TIMEOUT_S = 10.0
+
+_TYPE, _DISPOSITION = "text/plain; charset=utf-8", 'attachment; filename="a test.txt"'
+
+
+class S3Response(NamedTuple):
+    """The answer of an S3 server, with the beginning of its body."""
+
+    status: int
+    headers: HTTPMessage
+    body: bytes
+
+
+class PresignProbeResult(NamedTuple):
+    """Why downloads and uploads must pass through Hearth; empty if they need not.
+
+    `guard` is what keeps the address of an upload from copying other objects.
+    """
+
+    downloads: str
+    uploads: str
+    guard: CopyGuard = "none"
+
+
+def probe_presigned_urls(signer: UrlPresigner, folder: str) -> PresignProbeResult:
+    """Return what signed addresses are good for. This leaves `stored` and `sent` in the folder."""
+    stored, sent = f"{folder}/stored", f"{folder}/sent"
+    _require_ok(
+        send_request("PUT", signer.upload_url(stored, len(PROBE_CONTENT)), body=PROBE_CONTENT)
+    )
+    got = _require_ok(send_request("GET", signer.download_url(stored, _TYPE, _DISPOSITION, 60)))
+    named = got.headers.get("Content-Type"), got.headers.get("Content-Disposition")
+    downloads = (
+        "" if named == (_TYPE, _DISPOSITION) else "ignores the signed type and name of files"
+    )
+
+    def allows_copy(url: str) -> bool:
+        response = send_request(
+            "PUT", url, {COPY_SOURCE_HEADER: signer.path(stored)}, PROBE_CONTENT
+        )
+        if response.status >= 500 and response.status != 501:
+            _require_ok(response)  # A failure proves nothing.
+        return b"CopyObjectResult" in response.body
+
+    if (
+        send_request(
+            "PUT", signer.upload_url(sent, len(PROBE_CONTENT)), body=PROBE_CONTENT * 2
+        ).status
+        == 200
+    ):
+        return PresignProbeResult(downloads, "takes more bytes than a signed address allows")
+    for guard in ("none", "empty", "absent"):
+        url = signer.upload_url(sent, len(PROBE_CONTENT), guard)
+        if send_request("PUT", url, body=PROBE_CONTENT).status == 200 and not allows_copy(url):
+            return PresignProbeResult(downloads, "", guard)
+    return PresignProbeResult(downloads, "lets the address of an upload copy other objects")
+
+
+def send_request(
+    method: str, url: str, headers: Mapping[str, str] | None = None, body: bytes | None = None
+) -> S3Response:
+    """Send one request, and follow no redirect."""
+    parts = urlsplit(url)
+    connect = HTTPSConnection if parts.scheme == "https" else HTTPConnection
+    try:
+        with closing(connect(parts.netloc, timeout=TIMEOUT_S)) as connection:
+            connection.request(method, url.removeprefix(url_origin(url)), body, dict(headers or {}))
+            with connection.getresponse() as response:
+                return S3Response(response.status, response.headers, response.read(1 << 16))
+    except HTTPException as error:
+        # Its text can contain the signed address.
+        raise OSError(f"no valid HTTP ({type(error).__name__})") from None
+
+
+def _require_ok(response: S3Response) -> S3Response:
+    if response.status != 200:
+        code = parse_error_code(response.body.decode(errors="replace"))
+        raise OSError(f"status {response.status} {code}".strip())
+    return response

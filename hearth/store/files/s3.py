@@ -1,0 +1,348 @@
+"""Files in a bucket, as `ab/cd/<hash>` below its prefix: the same names as on a disk.
+
+An upload is first written to a local file, which tells its hash, and then sent under this hash. The
+local files stay as copies of what was used last. Images are read from them.
+"""
+
+import asyncio
+import hashlib
+import logging
+import math
+import sys
+from collections.abc import AsyncIterable, AsyncIterator, Awaitable, Callable
+from contextlib import suppress
+from pathlib import Path
+
+from hearth.core.messages.files.blobs import CHUNK_BYTES, Blob, BlobNotFoundError, BlobTooLargeError
+from hearth.core.ports.errors import StorageUnavailableError
+from hearth.core.retry import FailureKind
+from hearth.store.files.bucket import (
+    UNAVAILABLE_REASON,
+    BucketError,
+    BucketListing,
+    ObjectInfo,
+    S3Bucket,
+    blob_key,
+    parse_blob_key,
+)
+from hearth.store.files.disk import SCRUB_BATCH_SIZE, DiskBlobStore
+from hearth.store.files.exports import S3ExportStore
+from hearth.store.files.scrub import HASH_PREFIXES, Scrubber
+
+logger = logging.getLogger(__name__)
+
+READ_BYTES = 1 << 20
+"""Bytes that a download requests at once, so that a slow reader keeps no connection open."""
+
+SIZE_CACHE_ENTRIES = 10_000
+"""Number of files whose size is remembered, to save requests."""
+
+MTIME_TOLERANCE_S = 60.0
+"""If the server's time of a file is this much later than ours, another process has sent it."""
+
+DAY_S = 86_400.0
+
+SCRUB_CONCURRENCY = 8
+"""Files that are compared at the same time."""
+
+ListReferenced = Callable[[bytes, int], Awaitable[list[bytes]]]
+"""Returns up to a number of files above a hash that stored data refers to, ascending."""
+
+
+class ObjectTooLargeError(BucketError, BlobTooLargeError):
+    """The bucket refuses a file of this size, so retrying is useless."""
+
+
+class S3BlobStore:
+    """`BlobStore` in `bucket`. `cache` has local copies, at most `cache_bytes` of them.
+
+    Files are deleted only if they were not touched since this object exists, because an earlier
+    process may have touched them at its end. `may_delete` says whether this server may delete files
+    at all. If another process deletes files, `hold` tells it which ones to keep. `state` is a
+    directory for the results of comparisons. While `keeps_all` is true, no file is deleted.
+    """
+
+    def __init__(
+        self,
+        bucket: S3Bucket,
+        cache: DiskBlobStore,
+        state: Path,
+        list_referenced: ListReferenced,
+        *,
+        wall: Callable[[], float],
+        may_delete: Callable[[], Awaitable[bool]],
+        keeps_all: Callable[[], bool] = lambda: False,
+        cache_bytes: int = 2 << 30,
+        hold: Callable[[bytes], Awaitable[None]] | None = None,
+    ) -> None:
+        self._hold = hold or self.hold
+        self.bucket = bucket
+        self._cache = cache
+        self._cache_bytes = cache_bytes
+        self._headroom_bytes = 0
+        """Bytes that fit into `cache` before it is trimmed."""
+        self._list_referenced = list_referenced
+        self._wall = wall
+        self._keeps_all = keeps_all
+        self.may_delete = may_delete
+        self._opened_at = wall()
+        self._touched: dict[bytes, float] = {}
+        """When files were put or touched by this process."""
+        self._sizes: dict[bytes, int] = {}
+        self._deleting: dict[bytes, asyncio.Future[None]] = {}
+        """Files that are being deleted. A put of the same file waits."""
+        self._evictions: set[asyncio.Task[bool]] = set()
+        self.scrubber = Scrubber(state, wall)
+
+    def exports(self, key: bytes) -> S3ExportStore:
+        """Return the data exports in the same bucket. `key` is the secret key of the server."""
+        return S3ExportStore(self.bucket, key, self.may_delete)
+
+    async def put(
+        self, chunks: AsyncIterable[bytes], max_bytes: int, *, under: bytes | None = None
+    ) -> Blob:
+        if under is not None:
+            raise ValueError("A cache belongs on the disk.")
+        self.bucket.require_available("write")
+        blob = await self._cache.put(chunks, max_bytes)
+        hash = blob.hash
+        known = hash in self._sizes
+        try:
+            await self._hold(hash)
+            # Sent again if it is there already: this repairs a damaged file, and renews its time.
+            await self._upload(blob)
+        except BaseException:
+            if not known:
+                eviction = asyncio.create_task(self._cache.delete(hash, math.inf))
+                self._evictions.add(eviction)
+                eviction.add_done_callback(self._evictions.discard)
+            raise
+        self._cache_size(hash, blob.size)
+        self.scrubber.record(hash.hex(), damaged=False)
+        await self._trim_cache(blob.size)
+        return blob
+
+    async def _upload(self, blob: Blob) -> None:
+        name, had_checksums = blob.hash.hex(), self.bucket.checksums
+        error = StorageUnavailableError(
+            f"The local copy of {name} is damaged.", UNAVAILABLE_REASON, 1.0
+        )
+        chunks = verify_chunks(self._cache.read(blob.hash), name, error)
+        try:
+            await self.bucket.put(blob_key(name), chunks, blob.size)
+        except BucketError as rejection:
+            if rejection.fault.cause == "object":
+                raise ObjectTooLargeError(rejection.fault, rejection.retry_s) from None
+            if self.bucket.checksums == had_checksums:
+                raise
+            await self._upload(blob)
+
+    async def touch(self, hash: bytes) -> bool:
+        await self._hold(hash)
+        try:
+            return await self.size(hash) is not None
+        except StorageUnavailableError:
+            return True  # It stays if it is there, and that is all that callers need.
+
+    async def hold(self, hash: bytes) -> None:
+        """Delete a file no more. Wait if it is being deleted."""
+        self._touched[hash] = self._wall()
+        if (deletion := self._deleting.get(hash)) is not None:
+            await asyncio.wait([deletion])
+
+    async def size(self, hash: bytes) -> int | None:
+        size = self._sizes.get(hash)
+        if size is None and (item := await self.bucket.head(blob_key(hash.hex()))) is not None:
+            size = item.size
+            self._cache_size(hash, size)
+        return size
+
+    async def read(
+        self, hash: bytes, start: int = 0, end: int | None = None
+    ) -> AsyncIterator[bytes]:
+        if await self._cache.touch(hash):
+            with suppress(BlobNotFoundError):
+                async for chunk in self._cache.read(hash, start, end):
+                    yield chunk
+                return
+        async for chunk in self._download(hash, start, end):
+            yield chunk
+
+    async def local_path(self, hash: bytes) -> str:
+        if not await self._cache.touch(hash):
+            blob = await self._cache.put(self._download(hash), sys.maxsize)
+            if blob.hash != hash:
+                await self._cache.delete(blob.hash, math.inf)
+                self.scrubber.record(hash.hex(), damaged=True)
+                raise BlobNotFoundError
+            await self._trim_cache(blob.size)
+        return await self._cache.local_path(hash)
+
+    async def iter_older_than(self, cutoff: float) -> AsyncIterator[list[bytes]]:
+        if cutoff <= self._opened_at or self._keeps_all() or not await self.may_delete():
+            return
+        async for items in self.bucket.pages():
+            found = [
+                hash
+                for item in items
+                if (hash := _hash(item)) and self._touched_at(hash, item) < cutoff
+            ]
+            if found:
+                yield found
+        self._touched = {
+            hash: at
+            for hash, at in self._touched.items()
+            if at >= min(cutoff, self._wall() - DAY_S)
+        }
+
+    async def delete(self, hash: bytes, cutoff: float) -> bool:
+        item = await self.bucket.head(blob_key(hash.hex()))
+        if item is None or cutoff <= self._opened_at or self._touched_at(hash, item) >= cutoff:
+            return False
+        deletion = self._deleting[hash] = asyncio.get_running_loop().create_future()
+        try:
+            await self.bucket.delete(blob_key(hash.hex()))
+        except BucketError as error:
+            if error.kind is not FailureKind.ITEM:
+                raise
+            return False  # A locked object must not keep the others from being deleted.
+        finally:
+            del self._deleting[hash]
+            deletion.set_result(None)
+        self._sizes.pop(hash, None)
+        await self._cache.delete(hash, math.inf)
+        self.scrubber.record(hash.hex(), damaged=False)
+        return True
+
+    async def trim(self, max_bytes: int) -> int:
+        found: list[tuple[float, int, bytes]] = []
+        async for items in self.bucket.pages():
+            found += [
+                (self._touched_at(hash, item), item.size, hash)
+                for item in items
+                if (hash := _hash(item))
+            ]
+        found.sort()
+        left = sum(size for _, size, _ in found)
+        for touched, size, hash in found[:-1]:
+            if left > max_bytes and await self.delete(hash, math.nextafter(touched, math.inf)):
+                left -= size
+        return left
+
+    async def verify_all(self) -> None:
+        listing = BucketListing(self.bucket)
+        for folder in HASH_PREFIXES:
+            sizes = await self._find_missing(folder, listing.sizes)
+            files = [(bytes.fromhex(name), size) for name, size in sizes.items()]
+            for at in range(0, len(files), SCRUB_CONCURRENCY):
+                await asyncio.gather(
+                    *(self._verify(*each) for each in files[at : at + SCRUB_CONCURRENCY])
+                )
+
+    async def verify_batch(self) -> None:
+        """Look for files that are gone. Their contents are left to the bucket's own checks."""
+        for folder in self.scrubber.oldest(SCRUB_BATCH_SIZE):
+            await self._find_missing(folder, self.bucket.sizes)
+        await self._cache.verify_batch()
+        for hash in self._cache.damaged():
+            await self._cache.delete(hash, math.inf)
+
+    def damaged(self) -> list[bytes]:
+        return [bytes.fromhex(name) for name in self.scrubber.damaged()]
+
+    async def close(self) -> None:
+        while self._evictions:
+            await asyncio.wait(self._evictions)
+        await self._cache.close()
+
+    async def _download(
+        self, hash: bytes, start: int = 0, end: int | None = None
+    ) -> AsyncIterator[bytes]:
+        size = await self.size(hash)
+        if size is None:
+            raise BlobNotFoundError
+        end = size if end is None else min(end, size)
+        for at in range(start, end, READ_BYTES):
+            try:
+                data = await self.bucket.read(blob_key(hash.hex()), at, min(at + READ_BYTES, end))
+            except FileNotFoundError:
+                self._sizes.pop(hash, None)
+                raise BlobNotFoundError from None
+            for part in range(0, len(data), CHUNK_BYTES):
+                yield data[part : part + CHUNK_BYTES]
+
+    async def _trim_cache(self, size: int) -> None:
+        """Keep the local copies within their limit after `size` new bytes."""
+        self._headroom_bytes -= size
+        if self._headroom_bytes < 0:
+            self._headroom_bytes = (
+                self._cache_bytes // 10
+            )  # so that calls in the meantime do not trim too
+            left = await self._cache.trim(self._cache_bytes * 9 // 10)
+            self._headroom_bytes = self._cache_bytes - left
+
+    async def _find_missing(
+        self, folder: str, listed: Callable[[str], dict[str, int]]
+    ) -> dict[str, int]:
+        """Remember which files of a folder are gone, although stored data refers to them.
+
+        Return the size of each file that is there.
+        """
+        started_at = self._wall()
+        wanted: set[str] = set()
+        first = int(folder, 16)
+        after = bytes([first - 1]) + b"\xff" * 31 if first else b""
+        # Before the bucket is listed: a file is stored before anything refers to it.
+        while batch := await self._list_referenced(after, 500):
+            after = batch[-1]
+            wanted.update(hash.hex() for hash in batch if hash[0] == first)
+            if after[0] != first:
+                break
+        existing = await asyncio.to_thread(listed, folder)
+        for name in wanted.difference(existing):
+            self._sizes.pop(bytes.fromhex(name), None)
+            self.scrubber.record(name, damaged=True)
+        self.scrubber.set_scrubbed_at(folder, started_at)
+        self.scrubber.save()
+        return existing
+
+    async def _verify(self, hash: bytes, size: int) -> None:
+        self._cache_size(hash, size)
+        digest = hashlib.sha256()
+        try:
+            async for chunk in self._download(hash):
+                digest.update(chunk)
+        except BlobNotFoundError:  # Deleted meanwhile.
+            return
+        self.scrubber.record(hash.hex(), damaged=digest.digest() != hash)
+
+    def _touched_at(self, hash: bytes, item: ObjectInfo) -> float:
+        known = self._touched.get(hash)
+        if known is None or item.written_at > known + MTIME_TOLERANCE_S:
+            return item.written_at
+        return known
+
+    def _cache_size(self, hash: bytes, size: int) -> None:
+        if len(self._sizes) >= SIZE_CACHE_ENTRIES:
+            del self._sizes[next(iter(self._sizes))]
+        self._sizes[hash] = size
+
+
+async def verify_chunks(
+    chunks: AsyncIterator[bytes], name: str, error: Exception
+) -> AsyncIterator[bytes]:
+    """Yield `chunks`. Raise `error` before the last one if their SHA-256 is not `name`."""
+    digest, held = hashlib.sha256(), b""
+    async for chunk in chunks:
+        digest.update(chunk)
+        if held:
+            yield held
+        held = chunk
+    if digest.hexdigest() != name:
+        raise error
+    yield held
+
+
+def _hash(item: ObjectInfo) -> bytes | None:
+    name = parse_blob_key(item.key)
+    return bytes.fromhex(name) if name else None

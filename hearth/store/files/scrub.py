@@ -1,0 +1,166 @@
+"""Compares stored files with the hashes that name them, and remembers when it did.
+
+Files lie in 256 folders, `00` to `ff`, and are compared a folder at a time. `compared.json` beside
+the folders keeps when each of them was compared last, and which files were damaged then. A file
+that came later was hashed when it was written, so a folder's time holds for all of its files.
+"""
+
+import errno
+import hashlib
+import logging
+import os
+import threading
+from collections.abc import Callable
+from contextlib import suppress
+from pathlib import Path
+
+import msgspec
+from msgspec import Struct
+
+logger = logging.getLogger(__name__)
+
+HASH_PREFIXES = tuple(f"{number:02x}" for number in range(256))
+
+SCRUB_INTERVAL_S = 7 * 86_400.0
+"""Files that were compared within this time are trusted."""
+
+STATE_FILE = "compared.json"
+
+_CHUNK_BYTES = 1 << 20
+_MAX_BYTES_PER_S = 32 << 20
+"""Bytes per second that a gentle comparison reads at most."""
+
+
+_RESOURCE_ERRNOS = frozenset({errno.EMFILE, errno.ENFILE, errno.ENOMEM})
+"""Errors that say nothing about the file."""
+
+
+class ScrubState(Struct):
+    """The contents of `compared.json`: epoch seconds by folder, and the names of damaged files."""
+
+    compared_at: dict[str, float] = {}
+    damaged: set[str] = set()
+
+
+class ScrubStoppedError(Exception):
+    """The comparison was told to stop; the folder counts as not compared."""
+
+
+class Scrubber:
+    """The known state of the files below `path`. All methods can be called in any thread."""
+
+    def __init__(self, path: Path, wall: Callable[[], float]) -> None:
+        self.path = path
+        self._wall = wall
+        self._lock = threading.Lock()
+        self._stopped = threading.Event()
+        try:
+            self._state = msgspec.json.decode((path / STATE_FILE).read_bytes(), type=ScrubState)
+        except (OSError, ValueError):
+            self._state = ScrubState()  # Nothing is known, so everything is due.
+
+    def scrubbed_at(self, folder: str) -> float | None:
+        """Return when all files of a folder were sound or known to be damaged, in epoch seconds."""
+        return self._state.compared_at.get(folder)
+
+    def is_due(self, folder: str) -> bool:
+        """Return whether a folder was not compared within the last week."""
+        at = self.scrubbed_at(folder)
+        return at is None or not 0 <= self._wall() - at < SCRUB_INTERVAL_S
+
+    def oldest(self, count: int) -> list[str]:
+        """Return the folders that were compared the longest ago."""
+        return sorted(HASH_PREFIXES, key=lambda each: self.scrubbed_at(each) or 0.0)[:count]
+
+    def damaged(self) -> list[str]:
+        """Return the names of the files that are known to be damaged."""
+        with self._lock:
+            return sorted(self._state.damaged)
+
+    def is_damaged(self, name: str) -> bool:
+        """Return whether a file is known to be damaged."""
+        return name in self._state.damaged
+
+    def scrub(self, folder: str, on_chunk: Callable[[int], object] = lambda count: None) -> None:
+        """Read all files of a folder. `on_chunk` gets the size of each piece, and may raise.
+
+        Raises `ScrubStoppedError` once `stop` was called, so that no large file delays the end of
+        the server.
+        """
+
+        def watch(count: int) -> None:
+            if self._stopped.is_set():
+                raise ScrubStoppedError
+            on_chunk(count)
+
+        started_at = self._wall()
+        found: set[str] = set()
+        for file in sorted((self.path / folder).glob("*/*")):
+            with suppress(FileNotFoundError):  # Deleted meanwhile.
+                if not is_intact(file, watch):
+                    found.add(file.name)
+        with self._lock:
+            for name in sorted(found - self._state.damaged):
+                logger.error("damaged file hash=%s", name)
+            others = {name for name in self._state.damaged if name[:2] != folder}
+            self._state.damaged = others | found
+            self._state.compared_at[folder] = started_at
+            self._save()
+
+    def scrub_throttled(self, folder: str) -> None:
+        """Compare a folder at a limited rate."""
+        self.scrub(folder, lambda count: self._stopped.wait(count / _MAX_BYTES_PER_S))
+
+    def record(self, name: str, *, damaged: bool) -> None:
+        """Remember what became of one file: found damaged, or deleted or written anew."""
+        if damaged != (name in self._state.damaged):
+            with self._lock:
+                (self._state.damaged.add if damaged else self._state.damaged.discard)(name)
+                self._save()
+            if damaged:
+                logger.error("damaged file hash=%s", name)
+
+    def set_scrubbed_at(self, folder: str, at: float) -> None:
+        """Remember that a folder's files were all sound at that time, without writing it down."""
+        self._state.compared_at[folder] = at
+
+    def save(self) -> None:
+        """Write down what is known."""
+        with self._lock:
+            self._save()
+
+    def stop(self) -> None:
+        """End all comparisons."""
+        self._stopped.set()
+
+    def _save(self) -> None:
+        new = self.path / f"{STATE_FILE}.new"
+        try:
+            with os.fdopen(
+                os.open(new, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "wb"
+            ) as file:
+                file.write(msgspec.json.encode(self._state, order="sorted"))
+            new.replace(self.path / STATE_FILE)
+        except OSError as error:
+            # Only knowledge is lost: the files are compared again.
+            logger.warning("%s not written reason=%s", STATE_FILE, error.strerror)
+
+
+def is_intact(file: Path, on_chunk: Callable[[int], object] = lambda count: None) -> bool:
+    """Return whether a file can be read, and its SHA-256 is its name."""
+    digest = hashlib.sha256()
+    try:
+        with file.open("rb", buffering=0) as opened:
+            # Drop the cached content: it can be sound although the disk is damaged.
+            with suppress(OSError):
+                os.posix_fadvise(opened.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+            while chunk := opened.read(_CHUNK_BYTES):
+                on_chunk(len(chunk))
+                digest.update(chunk)
+    except FileNotFoundError:
+        raise
+    except OSError as error:
+        if error.errno in _RESOURCE_ERRNOS:
+            raise
+        return False
+    return digest.hexdigest() == file.name

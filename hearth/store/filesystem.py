@@ -1,0 +1,121 @@
+"""Copies files and hashes them on the way, with little memory, and stops before a disk is full."""
+
+import ctypes
+import hashlib
+import os
+from collections.abc import Callable, Iterable, Iterator
+from pathlib import Path
+
+from hearth.core.backups.manifest import FileDigest
+from hearth.store.free_space import NO_SPACE_ERRNOS, disk_full_error, free_bytes
+
+CHUNK_BYTES = 1 << 20
+SPACE_CHECK_BYTES = 16 << 20
+"""Bytes after which the free disk space is checked again."""
+
+FLUSH_BYTES = 32 << 20
+"""Bytes after which a copy is flushed. The server's own flushes would wait for larger amounts."""
+
+
+class FileCopier:
+    """Writes files below `folder`, readable by their owner only.
+
+    Raises `StorageFullError` if less than `reserve_bytes` would stay free. `check_canceled` is
+    called between two pieces, and may raise to stop the copy. Small files are durable only after
+    `os.sync`.
+    """
+
+    def __init__(
+        self,
+        folder: Path,
+        *,
+        reserve_bytes: int = 0,
+        check_canceled: Callable[[], None] = lambda: None,
+    ) -> None:
+        self._folder = folder
+        self._reserve_bytes = reserve_bytes
+        self._check_canceled = check_canceled
+        self._bytes_until_check = 0
+
+    def write(self, chunks: Iterable[bytes], target: Path) -> FileDigest:
+        """Write `chunks` into the new file `target`. Return its size and hash."""
+        digest, size, unflushed = hashlib.sha256(), 0, 0
+        try:
+            with os.fdopen(os.open(target, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb") as f:
+                for chunk in chunks:
+                    self.checkpoint(len(chunk))
+                    digest.update(chunk)
+                    f.write(chunk)
+                    size += len(chunk)
+                    unflushed += len(chunk)
+                    if unflushed >= FLUSH_BYTES:
+                        f.flush()
+                        os.fdatasync(f.fileno())
+                        unflushed = 0
+                f.flush()
+                if size >= CHUNK_BYTES:
+                    os.fsync(f.fileno())
+        except OSError as error:
+            if error.errno in NO_SPACE_ERRNOS:
+                raise disk_full_error(target.parent) from error
+            raise
+        return FileDigest(size, digest.hexdigest())
+
+    def copy(self, source: Path, target: Path) -> FileDigest:
+        """Copy a file. Return the size and hash of the copy."""
+        return self.write(read_chunks(source), target)
+
+    def checkpoint(self, count: int) -> None:
+        """Raise if the copy must stop, or if the disk has no room for `count` more bytes."""
+        self._check_canceled()
+        self._bytes_until_check -= count
+        if self._bytes_until_check < 0:
+            if free_bytes(self._folder) < self._reserve_bytes + count:
+                raise disk_full_error(self._folder, self._reserve_bytes + count)
+            self._bytes_until_check = SPACE_CHECK_BYTES
+
+
+def read_chunks(path: Path) -> Iterator[bytes]:
+    """Yield the bytes of a file."""
+    with path.open("rb", buffering=0) as file:
+        while chunk := file.read(CHUNK_BYTES):
+            yield chunk
+
+
+def digest_file(path: Path, check_canceled: Callable[[], None] = lambda: None) -> FileDigest:
+    """Return the size and hash of a file.
+
+    `check_canceled` is called for each piece, and may raise.
+    """
+    digest, size = hashlib.sha256(), 0
+    for chunk in read_chunks(path):
+        check_canceled()
+        digest.update(chunk)
+        size += len(chunk)
+    return FileDigest(size, digest.hexdigest())
+
+
+def fsync_dir(folder: Path) -> None:
+    """Flush the names in a folder to disk."""
+    descriptor = os.open(folder, os.O_RDONLY | os.O_DIRECTORY)
+    try:
+        os.fsync(descriptor)
+    finally:
+        os.close(descriptor)
+
+
+def sync_filesystem(folder: Path) -> None:
+    """Flush everything on the disk of a folder. `os.sync` would wait for all other disks too."""
+    descriptor = os.open(folder, os.O_RDONLY | os.O_DIRECTORY)
+    try:
+        if ctypes.CDLL(None).syncfs(descriptor):
+            os.sync()
+    finally:
+        os.close(descriptor)
+
+
+def make_private_dirs(path: Path) -> None:
+    """Create a folder and its parents, readable by their owner only."""
+    if not path.is_dir():
+        make_private_dirs(path.parent)
+        path.mkdir(mode=0o700)

@@ -1,0 +1,1 @@
+"""Image and media processing in resource-limited child processes."""

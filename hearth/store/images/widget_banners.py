@@ -1,0 +1,168 @@
+"""Draws the image of a guild's widget. Only the process that reads images imports this file."""
+
+import unicodedata
+from functools import cache
+
+from PIL import Image, ImageDraw, ImageFont, ImageOps
+
+from hearth.core.messages.files.image_processor import WidgetBanner
+
+SIZES = {"banner1": (300, 160), "banner2": (320, 76), "banner3": (320, 140), "banner4": (320, 270)}
+"""Width and height in pixels. A shield is 20 high, and as wide as its text."""
+
+FONTS = ("DejaVuSans.ttf", "NotoSans-Regular.ttf")
+"""Fonts of the machine for names that Pillow's own font cannot write."""
+
+_SUPERSAMPLE = 3
+"""Factor by which an image is drawn larger and then reduced, which smooths its curves."""
+
+_BACKGROUND, _FOOTER, _ACCENT = "#24201d", "#171412", "#c2410c"
+_WHITE, _MUTED, _GREEN = "#ffffff", "#cfc6bd", "#3ba55d"
+
+Font = ImageFont.FreeTypeFont | ImageFont.ImageFont
+Box = tuple[float, float, float, float]
+
+
+def draw_banner(banner: WidgetBanner, icon: Image.Image | None) -> Image.Image:
+    """Return the image of a widget. Without an icon, it has the first letter of the name."""
+    if banner.style == "shield":
+        return _draw_shield(banner)
+    width, height = SIZES[banner.style]
+    canvas = _Canvas(width, height)
+    match banner.style:
+        case "banner1":
+            _draw_card(canvas, banner, icon, 28, 64)
+            _draw_footer(canvas, banner.server, _FOOTER)
+        case "banner2":
+            _draw_card(canvas, banner, icon, 13, 50)
+        case "banner3":
+            _draw_card(canvas, banner, icon, 22, 56)
+            _draw_footer(canvas, banner.join, _ACCENT)
+        case _:
+            canvas.text(160, 26, banner.server, 13, _MUTED, 280, "mm")
+            canvas.icon(116, 48, 88, icon, banner.name)
+            canvas.text(160, 162, banner.name, 20, _WHITE, 280, "mm")
+            canvas.text(160, 188, banner.online, 14, _MUTED, 280, "mm")
+            canvas.box((20, 212, 300, 252), _ACCENT, 8)
+            canvas.text(160, 232, banner.join, 15, _WHITE, 260, "mm")
+    return canvas.finish(10)
+
+
+def _draw_shield(banner: WidgetBanner) -> Image.Image:
+    left, right = (
+        round(_fit_text(text, 11, 160)[2] / _SUPERSAMPLE) + 14
+        for text in (banner.server, banner.online)
+    )
+    canvas = _Canvas(left + right, 20)
+    canvas.box((left, 0, left + right, 20), _ACCENT)
+    canvas.text(7, 10, banner.server, 11, _WHITE, 160)
+    canvas.text(left + 7, 10, banner.online, 11, _WHITE, 160)
+    return canvas.finish(3)
+
+
+def _draw_card(
+    canvas: "_Canvas", banner: WidgetBanner, icon: Image.Image | None, top: int, side: int
+) -> None:
+    """Draw the icon, and beside it the name and the people online."""
+    left, middle = 16 + side + 14, top + side / 2
+    canvas.icon(16, top, side, icon, banner.name)
+    canvas.text(left, middle - 11, banner.name, 18, _WHITE, canvas.width - left - 14)
+    canvas.box((left, middle + 9, left + 8, middle + 17), _GREEN, 4)
+    canvas.text(left + 14, middle + 13, banner.online, 13, _MUTED, canvas.width - left - 28)
+
+
+def _draw_footer(canvas: "_Canvas", text: str, color: str) -> None:
+    canvas.box((0, canvas.height - 40, canvas.width, canvas.height), color)
+    canvas.text(canvas.width / 2, canvas.height - 20, text, 14, _WHITE, canvas.width - 32, "mm")
+
+
+class _Canvas:
+    """An image that is being drawn. All lengths are pixels of the finished image."""
+
+    def __init__(self, width: int, height: int) -> None:
+        self.width, self.height = width, height
+        self._image = Image.new("RGB", (width * _SUPERSAMPLE, height * _SUPERSAMPLE), _BACKGROUND)
+        self._draw = ImageDraw.Draw(self._image)
+
+    def box(self, box: Box, color: str, radius: int = 0) -> None:
+        self._draw.rounded_rectangle(
+            [each * _SUPERSAMPLE for each in box], radius * _SUPERSAMPLE, color
+        )
+
+    def text(
+        self,
+        x: float,
+        y: float,
+        text: str,
+        size: int,
+        color: str,
+        max_width: int,
+        anchor: str = "lm",
+    ) -> None:
+        shown, font, _ = _fit_text(text, size, max_width)
+        self._draw.text((x * _SUPERSAMPLE, y * _SUPERSAMPLE), shown, color, font, anchor)
+
+    def icon(self, x: int, y: int, side: int, icon: Image.Image | None, name: str) -> None:
+        if icon is None:
+            self.box((x, y, x + side, y + side), _ACCENT, side // 4)
+            char = next((each for each in name if each.isalnum()), "").upper()
+            self.text(x + side / 2, y + side / 2, char, side // 2, _WHITE, side, "mm")
+            return
+        square = ImageOps.fit(icon.convert("RGBA"), (side * _SUPERSAMPLE, side * _SUPERSAMPLE))
+        flat = Image.alpha_composite(Image.new("RGBA", square.size, _BACKGROUND), square)
+        self._image.paste(
+            flat, (x * _SUPERSAMPLE, y * _SUPERSAMPLE), _rounded_mask(flat.size, side // 4)
+        )
+
+    def finish(self, radius: int) -> Image.Image:
+        self._image.putalpha(_rounded_mask(self._image.size, radius))
+        return self._image.reduce(_SUPERSAMPLE)
+
+
+def _rounded_mask(size: tuple[int, int], radius: int) -> Image.Image:
+    mask = Image.new("L", size)
+    ImageDraw.Draw(mask).rounded_rectangle(
+        (0, 0, size[0] - 1, size[1] - 1), radius * _SUPERSAMPLE, 255
+    )
+    return mask
+
+
+def _fit_text(text: str, size: int, max_width: int) -> tuple[str, Font, float]:
+    """Return a text as it can be drawn within `max_width`, with the best font and its width.
+
+    A letter that no font has loses its accents, or is left out.
+    """
+    font = max(
+        _load_fonts(size * _SUPERSAMPLE),
+        key=lambda font: sum(_has_glyph(font, each) for each in text),
+    )
+    plain = (
+        each if _has_glyph(font, each) else unicodedata.normalize("NFKD", each) for each in text
+    )
+    prefix = shown = " ".join("".join(c for c in "".join(plain) if _has_glyph(font, c)).split())
+    while prefix and font.getlength(shown) > max_width * _SUPERSAMPLE:
+        prefix = prefix[:-1].rstrip()
+        shown = f"{prefix}..."
+    return shown, font, font.getlength(shown)
+
+
+@cache
+def _load_fonts(pixels: int) -> list[Font]:
+    found: list[Font] = [ImageFont.load_default(pixels)]
+    for name in FONTS:
+        try:
+            found.append(ImageFont.truetype(name, pixels))
+        except OSError:
+            continue
+    return found
+
+
+def _has_glyph(font: Font, char: str) -> bool:
+    """Return whether a font has a letter: for all others, it draws the same sign."""
+    return char == " " or _render_glyph(font, char) != _render_glyph(font, "\U0010fffd")
+
+
+def _render_glyph(font: Font, char: str) -> bytes:
+    canvas = Image.new("L", (96, 96))
+    ImageDraw.Draw(canvas).text((0, 96), char, 255, font, "ls")
+    return canvas.tobytes()

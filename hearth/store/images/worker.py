@@ -1,0 +1,364 @@
+"""The process that reads images, sounds, videos and web pages: a line of JSON for each request.
+
+Decoders may crash or run wild on hostile files. So this process has limits on memory, time and
+output, and knows nothing but the files that it is told to read. If it dies, the file was bad.
+"""
+
+import base64
+import io
+import json
+import math
+import mmap
+import os
+import resource
+import signal
+import sys
+from pathlib import Path
+from typing import Any
+
+import msgspec
+from PIL import Image, ImageFile, ImageOps, ImageSequence
+
+from hearth.core.messages.files.image_conversion import Crop
+from hearth.core.messages.files.image_processor import (
+    MAX_JPEG_PIXELS,
+    MAX_PIXELS,
+    InvalidImageError,
+    WidgetBanner,
+)
+from hearth.core.messages.files.images import (
+    IMAGE_MIME_TYPES,
+    InputImageType,
+    OutputImageType,
+    sniff_image_type,
+)
+from hearth.core.messages.files.media_headers import (
+    HEAD_BYTES,
+    MediaInfo,
+    read_headers,
+    sniff_audio_type,
+    to_duration_ms,
+)
+from hearth.core.messages.files.strip_metadata import file_type, strip, stripped_parts
+from hearth.core.messages.files.thumbhash import MAX_SIDE, thumbhash
+from hearth.core.messages.previews.open_graph import parse_page
+from hearth.store.images.colors import read_code_points, to_rgb
+from hearth.util.priority import prefer_oom_kill
+
+MAX_MEMORY_BYTES = 1536 << 20
+MAX_OUTPUT_BYTES = 256 << 20
+"""Limits for one request. The size of the file is added to both."""
+
+MAX_CPU_S = 20
+"""CPU time for one image."""
+
+MAX_MEASURE_CPU_S = 5
+"""CPU time for one sound, video or web page."""
+
+CPU_BYTES_PER_S = 10_000_000
+"""Large files get another second for this many bytes."""
+
+FRAMES_FACTOR = 8
+"""All frames of an animation may have this many times the pixels of one image."""
+
+JPEG_QUALITY, WEBP_QUALITY = 90, 85
+ROTATED_QUALITY = 95
+"""For photos that are encoded again because they were turned upright."""
+
+REDUCED_QUALITY = 65
+"""For images that exceed their limit in bytes. Below this quality, fewer pixels look better."""
+
+MIN_SIDE = 32
+"""An image does not shrink below this many pixels to meet its limit in bytes."""
+
+COLOR_HEADER_BYTES = 1 << 16
+"""AVIF and HEIC files name their color space within this many bytes."""
+
+_FORMATS: dict[InputImageType, str] = {
+    "png": "PNG",
+    "jpeg": "JPEG",
+    "gif": "GIF",
+    "webp": "WEBP",
+    "avif": "AVIF",
+    "heic": "HEIF",
+}
+_ORIENTATION = 0x0112
+_STILL_TYPES = ("jpeg", "heic")
+"""Further images in these files are depth maps or bursts, not frames of an animation."""
+
+
+def main() -> None:
+    """Answer requests until there are no more."""
+    prefer_oom_kill()
+    resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
+    signal.signal(signal.SIGXFSZ, signal.SIG_IGN)
+    Image.MAX_IMAGE_PIXELS = None  # `_open` has its own limit, and refuses instead of warning.
+    ImageFile.LOAD_TRUNCATED_IMAGES = False
+    for line in sys.stdin:
+        request = json.loads(line)
+        _set_limits(request)
+        sys.stdout.write(json.dumps(handle_request(request)) + "\n")
+        sys.stdout.flush()
+
+
+def _set_limits(request: dict[str, Any]) -> None:
+    """Set the limits for this request. The size of the file counts, as some settings allow any."""
+    size = os.path.getsize(request["file"])
+    resource.setrlimit(resource.RLIMIT_AS, (MAX_MEMORY_BYTES + size, resource.RLIM_INFINITY))
+    resource.setrlimit(resource.RLIMIT_FSIZE, (MAX_OUTPUT_BYTES + size, resource.RLIM_INFINITY))
+    seconds = MAX_MEASURE_CPU_S if request["do"] in ("measure", "page") else MAX_CPU_S
+    used = resource.getrusage(resource.RUSAGE_SELF)
+    until = int(used.ru_utime + used.ru_stime) + seconds + size // CPU_BYTES_PER_S + 1
+    resource.setrlimit(resource.RLIMIT_CPU, (until, resource.RLIM_INFINITY))
+
+
+def handle_request(request: dict[str, Any]) -> dict[str, Any]:
+    """Return the result of a request, or `bad` with a sentence that says what is wrong."""
+    try:
+        match request["do"]:
+            case "strip":
+                return {"written": _strip(request["file"], request["into"])}
+            case "clean":
+                return _clean(request["file"], request["into"])
+            case "page":
+                return _parse_page(request)
+            case "measure":
+                return _measure(request["file"])
+            case "banner":
+                return _render_banner(request)
+            case _:
+                return _render_variant(request)
+    except InvalidImageError as error:
+        return {"bad": str(error), "cause": error.cause}
+    except MemoryError:
+        return {"bad": "The picture needs too much memory.", "cause": "too large"}
+    except Exception:  # noqa: BLE001  (decoders raise anything)
+        return {"bad": "The picture is damaged or cut short.", "cause": "damaged"}
+
+
+def _strip(file: str, output_path: str) -> bool:
+    """Write the file without its metadata; return False, and write nothing, if it has none."""
+    with open(file, "rb") as source:
+        kind = file_type(source.read(HEAD_BYTES)) or _detect_type(file)
+        data = mmap.mmap(source.fileno(), 0, access=mmap.ACCESS_READ)
+    cleaned = stripped_parts(kind, data)
+    original, offset = memoryview(data), 0
+    for part in cleaned:
+        if original[offset : offset + len(part)] != part:
+            break
+        offset += len(part)
+    else:
+        if offset == len(original):
+            return False
+    with open(output_path, "wb") as target:
+        target.writelines(cleaned)
+    return True
+
+
+def _detect_type(file: str) -> InputImageType:
+    with open(file, "rb") as source:
+        kind = sniff_image_type(source.read(HEAD_BYTES))
+    if kind is None:
+        raise InvalidImageError(
+            "This is not a PNG, JPEG, GIF, WebP, AVIF or HEIC image.", "unsupported"
+        )
+    return kind
+
+
+def _open(file: str) -> tuple[InputImageType, Image.Image]:
+    """Open an image without decoding it yet; refuse one that is too large to decode."""
+    kind = _detect_type(file)
+    if kind == "heic":
+        import pillow_heif  # loaded with the first HEIC photo only
+
+        pillow_heif.register_heif_opener(  # pyright: ignore[reportUnknownMemberType]
+            thumbnails=False, depth_images=False, aux_images=False, decode_threads=2
+        )
+    image = Image.open(file, formats=[_FORMATS[kind]])
+    limit = MAX_JPEG_PIXELS if kind == "jpeg" else MAX_PIXELS
+    if image.width * image.height > limit:
+        raise InvalidImageError(f"The picture has more than {limit // 1_000_000} million pixels.")
+    if kind in ("avif", "heic"):
+        with open(file, "rb") as source:
+            read_code_points(image, source.read(COLOR_HEADER_BYTES))
+    return kind, image
+
+
+def _clean(file: str, output_path: str) -> dict[str, Any]:
+    """Remove the metadata, turn the image upright, and describe it.
+
+    `written` says whether `output_path` has a new version of the file.
+    """
+    written = _strip(file, output_path)
+    kind, image = _open(output_path if written else file)
+    frames = _count_frames(kind, image)
+    if frames > 1:
+        image.seek(0)
+    orientation = image.getexif().get(_ORIENTATION, 1)
+    width, height = image.size
+    if orientation >= 5:
+        width, height = height, width
+    # Encoding again takes long for AVIF and for very large photos, and would stop an animation.
+    # Their files keep the orientation, which browsers apply.
+    can_encode = kind not in ("avif", "heic") and frames == 1 and width * height <= MAX_PIXELS
+    rotate = orientation != 1 and can_encode
+    if not rotate:
+        image.draft("RGB", (MAX_SIDE, MAX_SIDE))
+    upright = ImageOps.exif_transpose(image)
+    small = _shrink(upright, MAX_SIDE, keep_gamut=False).convert("RGBA")
+    if rotate:
+        assert kind in ("png", "jpeg", "webp")
+        Path(output_path).write_bytes(_encode([upright], kind, ROTATED_QUALITY))
+    return {
+        "written": written or rotate,
+        "content_type": IMAGE_MIME_TYPES[kind],
+        "width": width,
+        "height": height,
+        "animated": frames > 1,
+        "placeholder": base64.b64encode(
+            thumbhash(small.width, small.height, small.tobytes())
+        ).decode(),
+    }
+
+
+def _count_frames(kind: InputImageType, image: Image.Image) -> int:
+    """Decode and count all frames, so that a damaged animation is noticed now."""
+    if kind in _STILL_TYPES:
+        return 1
+    frames = 0
+    for frame in ImageSequence.Iterator(image):
+        frames += 1
+        _check_frames(image, frames)
+        frame.load()
+    return frames
+
+
+def _check_frames(image: Image.Image, frames: int) -> None:
+    if frames * image.width * image.height > FRAMES_FACTOR * MAX_PIXELS:
+        raise InvalidImageError("The animation has too many frames for its size.")
+
+
+def _measure(file: str) -> dict[str, Any]:
+    """Read type, length and size of a sound or video from its headers, without a decoder."""
+    from tinytag import TinyTag  # loaded with the first sound only
+
+    with open(file, "rb") as source:
+        kind = sniff_audio_type(source.read(HEAD_BYTES))
+        source.seek(0)
+        if kind is not None:
+            found = TinyTag.get(file_obj=source, tags=False)
+            media = MediaInfo(content_type=kind, duration_ms=to_duration_ms(found.duration))
+            if media.duration_ms is None:
+                raise InvalidImageError("The sound does not say how long it is.", "damaged")
+        else:
+
+            def read(offset: int, length: int) -> bytes:
+                source.seek(offset)
+                return source.read(length)
+
+            media = read_headers(read, source.seek(0, io.SEEK_END))
+    return msgspec.to_builtins(media)
+
+
+def _parse_page(request: dict[str, Any]) -> dict[str, Any]:
+    """Read what a web page tells about itself."""
+    with open(request["file"], "rb") as source:
+        page = parse_page(source.read(), request["content_type"], request["url"])
+    return msgspec.to_builtins(page)
+
+
+def _render_banner(request: dict[str, Any]) -> dict[str, Any]:
+    """Draw the image of a widget. The file is the guild's icon, or empty."""
+    from hearth.store.images.widget_banners import draw_banner
+
+    icon = None
+    if os.path.getsize(request["file"]):
+        _, icon = _open(request["file"])
+    output = io.BytesIO()
+    draw_banner(msgspec.convert(request["banner"], WidgetBanner), icon).save(output, "PNG")
+    return {"png": base64.b64encode(output.getvalue()).decode()}
+
+
+def _render_variant(request: dict[str, Any]) -> dict[str, Any]:
+    """Write the image in another format or size."""
+    source_type, image = _open(request["file"])
+    kind: OutputImageType = request["type"]
+    size: int = request["size"]
+    crop = msgspec.convert(request["crop"], Crop) if request.get("crop") else None
+    can_animate = request["moving"] and kind in ("gif", "webp") and source_type not in _STILL_TYPES
+    count = getattr(image, "n_frames", 1) if can_animate else 1
+    _check_frames(image, count)
+    if crop is None:
+        scale = size / max(image.size)
+        image.draft("RGB", (math.ceil(image.width * scale), math.ceil(image.height * scale)))
+
+    frames: list[Image.Image] = []
+    for frame in ImageSequence.Iterator(image) if count > 1 else [image]:
+        upright = ImageOps.exif_transpose(frame)
+        small = _shrink(_crop(upright, crop) if crop else upright, size, keep_gamut=kind != "gif")
+        if count > 1:
+            small.info["duration"] = int(frame.info.get("duration", 100))
+            small.info["loop"] = int(image.info.get("loop", 0))
+        frames.append(small)
+    # The limit of a preview is meant for one frame, and would ruin an animation.
+    is_limited = count == 1 or request["do"] == "convert"
+    max_bytes = request.get("max_bytes") if is_limited else None
+    Path(request["into"]).write_bytes(_encode_within(frames, kind, max_bytes or sys.maxsize))
+    return {}
+
+
+def _crop(image: Image.Image, crop: Crop) -> Image.Image:
+    """Return at least one pixel. A rectangle that crosses an edge moves inside."""
+    width = max(1, round(crop.width * image.width))
+    height = max(1, round(crop.height * image.height))
+    left = min(round(crop.x * image.width), image.width - width)
+    top = min(round(crop.y * image.height), image.height - height)
+    return image.crop((left, top, left + width, top + height))
+
+
+def _shrink(image: Image.Image, size: int, *, keep_gamut: bool) -> Image.Image:
+    """Return an RGB or RGBA copy whose longer side is at most `size`."""
+    # Converting colors is cheaper afterwards, but palettes and color keys cannot be resampled.
+    can_resample = image.mode in ("RGB", "RGBA", "L", "CMYK") and "transparency" not in image.info
+    small = image.copy() if can_resample else to_rgb(image, keep_gamut=keep_gamut)
+    small.thumbnail((size, size))
+    return to_rgb(small, keep_gamut=keep_gamut) if can_resample else small
+
+
+def _encode_within(frames: list[Image.Image], kind: OutputImageType, max_bytes: int) -> bytes:
+    """Encode the frames. If they exceed `max_bytes`, lower the quality and then the size."""
+    data = _encode(frames, kind, JPEG_QUALITY if kind == "jpeg" else WEBP_QUALITY)
+    if len(data) > max_bytes and kind in ("jpeg", "webp"):
+        data = _encode(frames, kind, REDUCED_QUALITY)
+    while len(data) > max_bytes:
+        # Shrinking also smooths noise, so bytes fall faster than the area.
+        side = int(max(frames[0].size) * 0.95 * (max_bytes / len(data)) ** 0.4)
+        if side < MIN_SIDE:
+            raise InvalidImageError("The animation has too many frames for its size.")
+        for frame in frames:
+            frame.thumbnail((side, side))
+        data = _encode(frames, kind, REDUCED_QUALITY)
+    return data
+
+
+def _encode(frames: list[Image.Image], kind: OutputImageType, quality: int) -> bytes:
+    """Return a file without the Exif data and comments that Pillow copies from its source."""
+    image = frames[0]
+    options: dict[str, Any] = {"quality": quality, "icc_profile": image.info.get("icc_profile")}
+    if kind == "webp":
+        options["method"] = 2  # Faster than the default, for slightly larger files.
+    if len(frames) > 1:
+        options |= {"save_all": True, "append_images": frames[1:], "disposal": 2}
+        options["duration"] = [frame.info["duration"] for frame in frames]
+        options["loop"] = image.info["loop"]
+    if kind == "jpeg" and image.mode == "RGBA":
+        background = Image.new("RGB", image.size, (255, 255, 255))
+        background.paste(image, mask=image)
+        image = background
+    output = io.BytesIO()
+    image.save(output, _FORMATS[kind], exif=b"", **options)
+    return strip(kind, output.getvalue())
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,82 @@
+"""Tells by its content which program has written an export."""
+
+import re
+from typing import Literal
+
+from hearth.core.imports.ports import FileUnavailableError, ImportSourceError
+from hearth.store.imports.archive import ImportArchive
+from hearth.store.imports.entries import ArchiveEntry
+from hearth.store.imports.text_decoding import TextDecoder
+
+ExportFormat = Literal["dce", "slack", "hearth"]
+
+_SNIFF_LENGTH = 4096
+"""Characters at the start of a file that decide its kind."""
+
+_MAX_SNIFFED_FILES = 2000
+"""Maximum files that are opened to find the kind of an export."""
+
+_HEARTH = re.compile(r'\s*\{.*?"format"\s*:\s*"hearth', re.DOTALL)
+_DCE = re.compile(
+    r'\s*\{(\s*"(guild|channel)"\s*:\s*\{|.*?"(exportedAt|timestampEdited|isPinned)"\s*:)',
+    re.DOTALL,
+)
+"""The exporter's first key, or one of its typical keys if another program has reordered them."""
+_DCE_NOT_JSON = re.compile(
+    r"AuthorID[,;]Author[,;]Date|={60,}\s+Guild: |<!DOCTYPE html>.*?<title>[^<]* - ", re.DOTALL
+)
+_OTHER_ARCHIVES = ".7z", ".rar", ".tar", ".gz", ".tgz", ".xz", ".zst", ".bz2", ".zip"
+
+
+def detect_export_format(archive: ImportArchive) -> ExportFormat:
+    """Return the kind of an export.
+
+    Raises `ImportSourceError` with the remedy for anything else.
+    """
+    json_files = [entry for entry in archive.entries if entry.name.lower().endswith(".json")]
+    top = [file for file in json_files if file.folder == archive.root]
+    if archive.find("channels.json") or archive.find("users.json") or archive.find("groups.json"):
+        marked = (read_prefix(archive, each) for each in top[:_MAX_SNIFFED_FILES])
+        if not any(_HEARTH.match(prefix) or _DCE.match(prefix) for prefix in marked):
+            return "slack"
+    others = (entry for entry in archive.entries if not entry.name.lower().endswith(".json"))
+    reason = "export_kind_unknown"
+    for entry in [*top, *json_files, *others][:_MAX_SNIFFED_FILES]:
+        prefix = read_prefix(archive, entry)
+        if is_dce(prefix):
+            return "dce"
+        if entry.folder == archive.root and _HEARTH.match(prefix):
+            return "hearth"
+        if is_dce_but_not_json(prefix):
+            reason = "export_not_json"
+        elif entry.name.lower().endswith("messages/index.json"):
+            reason = "export_is_data_package"
+    if any(loss.reason == "zip_torn" for loss in archive.losses):
+        reason = "export_torn"
+    elif reason == "export_kind_unknown" and _has_only_archives(archive):
+        reason = "export_packed_otherwise"
+    raise ImportSourceError(reason, archive.name)
+
+
+def read_prefix(archive: ImportArchive, entry: ArchiveEntry) -> str:
+    """Return the first characters of a file, or nothing if it cannot be read."""
+    try:
+        first = next(archive.read(entry), b"")
+    except FileUnavailableError:
+        return ""
+    return "".join(TextDecoder(iter([first[:_SNIFF_LENGTH]])))
+
+
+def is_dce(prefix: str) -> bool:
+    """Return whether a file that starts so is a JSON file of DiscordChatExporter."""
+    return bool(_DCE.match(prefix))
+
+
+def is_dce_but_not_json(prefix: str) -> bool:
+    """Return whether a file that starts so is in DiscordChatExporter's HTML, CSV or plain text."""
+    return bool(_DCE_NOT_JSON.match(prefix))
+
+
+def _has_only_archives(archive: ImportArchive) -> bool:
+    names = [entry.name.lower() for entry in archive.entries]
+    return bool(names) and all(name.endswith(_OTHER_ARCHIVES) for name in names)

@@ -1,0 +1,154 @@
+"""The forms in Slack's export."""
+
+import re
+from typing import TypeVar
+
+import msgspec
+from msgspec import Raw, Struct
+
+EXPORT_TOKEN = re.compile(rb"(?<=[?&;])t(?:oken)?=xox[a-z]-[\w-]+")
+"""The export's token in the address of a file. It opens the files of private channels too."""
+
+MAX_LISTED = 100
+"""Maximum blocks or attachments of a message. Slack allows no more."""
+
+T = TypeVar("T")
+
+
+class SlackModel(Struct, frozen=True, gc=False, kw_only=True):
+    """The base of all forms."""
+
+
+class SlackIcons(SlackModel, frozen=True):
+    """The images of an app."""
+
+    image_48: str | None = None
+    image_72: str | None = None
+
+
+class SlackProfile(SlackModel, frozen=True):
+    """The names and images of a person or bot."""
+
+    name: str | None = None
+    real_name: str | None = None
+    display_name: str | None = None
+    bot_id: str | None = None
+    image_72: str | None = None
+    image_192: str | None = None
+    image_512: str | None = None
+    icons: SlackIcons | None = None
+
+
+class SlackUser(SlackModel, frozen=True):
+    """A row of `users.json`."""
+
+    id: str
+    team_id: str | None = None
+    name: str | None = None
+    deleted: bool | None = None
+    is_bot: bool | None = None
+    is_primary_owner: bool | None = None
+    profile: SlackProfile | None = None
+
+
+class SlackTopic(SlackModel, frozen=True):
+    """The topic or the purpose of a channel."""
+
+    value: str | None = None
+
+
+class SlackPin(SlackModel, frozen=True):
+    """A pin of a channel. Its `id` is the `ts` of the message."""
+
+    id: str | None = None
+    created: float | None = None
+
+
+class SlackChannel(SlackModel, frozen=True):
+    """A row of `channels.json`, `groups.json`, `dms.json` or `mpims.json`."""
+
+    id: str
+    name: str | None = None
+    created: float | None = None
+    is_archived: bool | None = None
+    is_general: bool | None = None
+    is_private: bool | None = None
+    is_im: bool | None = None
+    is_mpim: bool | None = None
+    members: tuple[str, ...] | None = None
+    topic: SlackTopic | None = None
+    purpose: SlackTopic | None = None
+    pins: tuple[SlackPin, ...] | None = None
+
+
+class SlackFile(SlackModel, frozen=True):
+    """A file of a message. Its address has a token of the export."""
+
+    id: str | None = None
+    name: str | None = None
+    title: str | None = None
+    alt_txt: str | None = None
+    mimetype: str | None = None
+    size: int | None = None
+    mode: str | None = None
+    is_external: bool | None = None
+    url_private: str | None = None
+    url_private_download: str | None = None
+
+
+class SlackReaction(SlackModel, frozen=True):
+    """One emoji under a message."""
+
+    name: str = ""
+    count: int | None = None
+    users: tuple[str, ...] | None = None
+
+
+class SlackEdit(SlackModel, frozen=True):
+    """The last edit of a message."""
+
+    ts: str | float | None = None
+
+
+class SlackComment(SlackModel, frozen=True):
+    """A comment on a file, in exports with messages from before 2018."""
+
+    user: str | None = None
+    comment: str | None = None
+
+
+class SlackExportMessage(SlackModel, frozen=True):
+    """A message. `blocks` and `attachments` are read apart, because apps put anything there."""
+
+    ts: str | float
+    subtype: str | None = None
+    hidden: bool | None = None
+    user: str | None = None
+    user_profile: SlackProfile | None = None
+    bot_id: str | None = None
+    bot_profile: SlackProfile | None = None
+    username: str | None = None
+    icons: SlackIcons | None = None
+    text: str | None = None
+    thread_ts: str | float | None = None
+    edited: SlackEdit | None = None
+    pinned_to: tuple[str, ...] | None = None
+    reactions: tuple[SlackReaction, ...] | None = None
+    files: tuple[SlackFile, ...] | None = None
+    file: SlackFile | None = None
+    comment: SlackComment | None = None
+    blocks: Raw = Raw()
+    attachments: Raw = Raw()
+
+
+def decode_items(raw: Raw, form: type[T]) -> list[T | None]:
+    """Return the items of a list without the export's token. Those of another form are None."""
+    items = (_try_decode(EXPORT_TOKEN.sub(b"", bytes(raw)), list[Raw]) if raw else None) or []
+    return [_try_decode(each, form) for each in items[:MAX_LISTED]]
+
+
+def _try_decode(raw: Raw | bytes, form: type[T]) -> T | None:
+    try:
+        return msgspec.json.decode(raw, type=form, strict=False)
+    except (msgspec.DecodeError, RecursionError):
+        return None

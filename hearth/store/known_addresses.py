@@ -1,0 +1,82 @@
+"""Remembers the addresses at which a data directory last reached its storage servers.
+
+A start waits for a server that is away, or goes on without it. A changed address that does not
+answer is more likely mistyped, so it stops the start.
+"""
+
+import logging
+import re
+from collections.abc import Generator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Protocol
+
+import msgspec
+
+from hearth.core.ports.errors import StorageOpenError, StorageUnreachableError
+from hearth.store.transfer.state import BackendSettings, get_storage_layout, write_atomic
+
+logger = logging.getLogger(__name__)
+
+ADDRESSES_FILE = "addresses.json"
+"""File with the last working address of each setting, without names and passwords."""
+
+
+class AddressSettings(BackendSettings, Protocol):
+    """The settings that have addresses: the section [storage]."""
+
+    @property
+    def s3_region(self) -> str: ...
+
+
+class KnownAddresses:
+    """The addresses in the settings `metadata`, `messages` and `s3_endpoint`."""
+
+    def __init__(self, data: Path, storage: AddressSettings) -> None:
+        self._path = data / ADDRESSES_FILE
+        backends = get_storage_layout(storage)
+        endpoint = re.sub(r"//[^/,]*@", "//", storage.s3_endpoint or storage.s3_region)
+        self._current = {
+            "metadata": storage.metadata and backends.metadata,
+            "messages": storage.messages and backends.messages,
+            "s3_endpoint": None if storage.files == "disk" else endpoint,
+        }
+
+    def has_changed(self, setting: str) -> bool:
+        """Return whether another address worked last. Earlier versions have noted none."""
+        return self._load().get(setting) not in (None, self._current.get(setting))
+
+    def record(self, setting: str) -> None:
+        """Note that the address of a setting works. This blocks: call it in a thread."""
+        known, address = self._load(), self._current[setting]
+        if address is None or known.get(setting) == address:
+            return
+        try:
+            write_atomic(self._path, msgspec.json.encode(known | {setting: address}))
+        except OSError as error:  # A server also starts on a full disk.
+            logger.warning("address not noted setting=%s reason=%s", setting, error)
+
+    def require_unchanged(self, error: StorageUnreachableError) -> None:
+        """Raise `StorageOpenError` if the address that does not answer has changed."""
+        if self.has_changed(error.setting):
+            raise StorageOpenError(
+                f"{error.setting} in section [storage] has changed since it last worked, and the"
+                f" new address does not answer. {error}"
+            ) from error
+
+    @contextmanager
+    def fail_if_changed(self) -> Generator[None]:
+        """Turn `StorageUnreachableError` into `StorageOpenError` during the block, if its address
+        has changed.
+        """
+        try:
+            yield
+        except StorageUnreachableError as error:
+            self.require_unchanged(error)
+            raise
+
+    def _load(self) -> dict[str, str]:
+        try:
+            return msgspec.json.decode(self._path.read_bytes(), type=dict[str, str])
+        except (OSError, msgspec.DecodeError):
+            return {}

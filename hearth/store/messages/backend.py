@@ -1,0 +1,213 @@
+"""Opens the message log of a data directory, whose messages can be in Cassandra."""
+
+import asyncio
+import secrets
+import sys
+from collections.abc import Callable
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from hearth.core.ports.errors import StorageOpenError, StorageUnreachableError
+from hearth.store.data_directory import CASSANDRA_ID_FILE, require_messages
+from hearth.store.filesystem import fsync_dir
+from hearth.store.messages.log import LmdbLog
+from hearth.store.metadata.backends import write_database_id
+
+if TYPE_CHECKING:
+    from hearth.store.cassandra.cluster import Cluster
+    from hearth.store.cassandra.following import Follower
+    from hearth.store.cassandra.transfer import KeyspaceCopyResult, ProgressCallback
+
+MESSAGES_DIR = "messages"
+
+STARTS_FILE = "messages.starts"
+"""File with the last starts of a data directory whose messages are in Cassandra."""
+
+
+async def open_messages(
+    data: Path,
+    address: str | None,
+    *,
+    new: bool,
+    wall: Callable[[], float],
+    map_size_bytes: int,
+    reserve_bytes: int,
+    alone: bool = True,
+    lease: int | None = None,
+    owns: Callable[[], bool] = lambda: True,
+) -> LmdbLog:
+    """Open the messages of `data`.
+
+    `address` is the setting `messages`, None for this disk alone.
+
+    `new` says that the server has no users yet, and `alone` that `data` has the only metadata.
+
+    In a cluster of Hearths, `lease` is the epoch of this node's lease, and `owns` tells in any
+    thread whether the lease is still valid. A node with an older lease cannot open the messages.
+    Once the lease is over, messages are refused, and none is acknowledged that was stored later.
+
+    Raises `StorageOpenError`, and `StorageUnreachableError` if a keyspace that was used before is
+    away.
+    """
+    upstream = None
+    if address is not None:
+        upstream = await asyncio.to_thread(
+            connect_keyspace,
+            data,
+            address,
+            map_size_bytes,
+            new=new,
+            alone=alone,
+            lease=lease,
+            owns=owns,
+        )
+    elif (data / CASSANDRA_ID_FILE).exists():
+        raise missing_keyspace_error(data)
+    elif not new:
+        require_messages(data)
+    try:
+        return LmdbLog(
+            data / MESSAGES_DIR,
+            wall=wall,
+            map_size_bytes=map_size_bytes,
+            reserve_bytes=reserve_bytes,
+            upstream=upstream,
+        )
+    except BaseException:
+        if upstream is not None:
+            await asyncio.to_thread(upstream.close)
+        raise
+
+
+def follow_messages(data: Path, address: str, map_size_bytes: int) -> "Follower":
+    """Keep the copy in `data` current while another node owns the messages at `address`.
+
+    An empty data directory joins the keyspace. Call `close` before `open_messages`, and keep the
+    lock of the directory until then. Raises `StorageOpenError`.
+    """
+    require_driver()
+    from hearth.store.cassandra.following import Follower
+    from hearth.store.cassandra.url import parse_cassandra_url
+
+    def adopt(id: str) -> None:
+        known = read_keyspace_id(data)
+        if not known and not (data / MESSAGES_DIR).exists():
+            write_database_id(data / CASSANDRA_ID_FILE, id)
+        elif known != id:
+            raise StorageOpenError(
+                f"The messages of {data} belong to another server. Start this node with an empty"
+                " data directory."
+            )
+
+    return Follower(data / MESSAGES_DIR, parse_cassandra_url(address), adopt, map_size_bytes)
+
+
+def missing_keyspace_error(data: Path) -> StorageOpenError:
+    """Return the error for settings that lack the keyspace of a data directory."""
+    return StorageOpenError(
+        f"The messages of {data} are in Cassandra. Name the keyspace in messages in section"
+        " [storage]. To move them to this disk, run: hearth messages copy --to disk"
+    )
+
+
+def connect_keyspace(
+    data: Path,
+    address: str,
+    map_size_bytes: int,
+    *,
+    new: bool,
+    alone: bool,
+    lease: int | None,
+    owns: Callable[[], bool] = lambda: True,
+) -> "Cluster":
+    """Become the owner of the keyspace, and bring the copy up to date. See `open_messages`."""
+    require_driver()
+    from hearth.store.cassandra.fencing import StartupHistory
+    from hearth.store.cassandra.keyspace import open_cluster
+    from hearth.store.cassandra.url import parse_cassandra_url
+
+    known = read_keyspace_id(data)
+
+    def save_id(id: str) -> None:
+        if not known:
+            write_database_id(data / CASSANDRA_ID_FILE, id)
+
+    try:
+        return open_cluster(
+            data / MESSAGES_DIR,
+            parse_cassandra_url(address),
+            known,
+            new=new,
+            id=known or secrets.token_hex(16),
+            save_id=save_id,
+            map_size_bytes=map_size_bytes,
+            starts=StartupHistory(data / STARTS_FILE) if alone and lease is None else None,
+            lease=lease,
+            owns=owns,
+        )
+    except StorageUnreachableError as error:
+        if known:
+            raise
+        raise StorageOpenError(str(error)) from error  # The address may be wrong.
+
+
+def transfer_to_cassandra(
+    data: Path,
+    address: str,
+    map_size_bytes: int,
+    on_progress: "ProgressCallback" = lambda count: None,
+) -> "KeyspaceCopyResult":
+    """Copy the messages of `data` into an empty keyspace. From then on, they belong together.
+
+    Raises `StorageOpenError`, `StorageUnavailableError`.
+    """
+    require_driver()
+    from hearth.store.cassandra.transfer import copy_to_keyspace
+    from hearth.store.cassandra.url import parse_cassandra_url
+
+    def save_id(id: str) -> None:
+        write_database_id(data / CASSANDRA_ID_FILE, id)
+
+    id = secrets.token_hex(16)
+    return copy_to_keyspace(
+        data / MESSAGES_DIR, parse_cassandra_url(address), id, save_id, map_size_bytes, on_progress
+    )
+
+
+def transfer_to_disk(data: Path, address: str, map_size_bytes: int) -> "KeyspaceCopyResult":
+    """Copy the messages of `data` to its disk, where they stay alone.
+
+    Raises `StorageOpenError`, `StorageUnavailableError`.
+    """
+    require_driver()
+    from hearth.store.cassandra.transfer import copy_from_keyspace
+    from hearth.store.cassandra.url import parse_cassandra_url
+
+    def remove_marker() -> None:
+        (data / CASSANDRA_ID_FILE).unlink()
+        fsync_dir(data)
+
+    return copy_from_keyspace(
+        data / MESSAGES_DIR,
+        parse_cassandra_url(address),
+        read_keyspace_id(data),
+        remove_marker,
+        map_size_bytes,
+    )
+
+
+def read_keyspace_id(data: Path) -> str:
+    """Return the ID that the keyspace of a data directory has, or an empty text."""
+    marker = data / CASSANDRA_ID_FILE
+    return marker.read_text().strip() if marker.exists() else ""
+
+
+def require_driver() -> None:
+    """Import the driver of Cassandra. Raises `StorageOpenError` if it is not installed."""
+    try:
+        import acsylla  # noqa: F401 # pyright: ignore
+    except ImportError as error:
+        raise StorageOpenError(
+            "messages in section [storage] needs the package acsylla, which is not installed."
+            f" Install it: {sys.executable} -m pip install 'acsylla==1.2.0'"
+        ) from error

@@ -1,0 +1,68 @@
+"""Keeps the last transactions of the log in memory, because five consumers read each of them."""
+
+from collections import deque
+from itertools import islice
+
+from hearth.core.messages.log import EntryKind, JournalRow
+from hearth.store.messages.tables import message_key
+from hearth.store.messages.writer import BatchOutcome
+
+MAX_ENTRIES = 4_096
+"""Maximum entries that are kept. Consumers read once a second."""
+
+
+class JournalCache:
+    """The last rows of the journal without a gap, and the records of their new messages."""
+
+    def __init__(self) -> None:
+        self._rows: deque[JournalRow] = deque()
+        self._keys: deque[bytes] = deque()
+        """The key of each entry in these rows."""
+        self._records: dict[bytes, bytes] = {}
+
+    def add(self, outcome: BatchOutcome) -> None:
+        """Note the outcome of a batch, which is on disk."""
+        rows, keys, records = self._rows, self._keys, self._records
+        done: list[tuple[int, int, int]] = []
+        for entry, error in outcome:
+            if error is None:
+                done.append((int(entry.kind), entry.channel_id, entry.id))
+                keys.append(key := message_key.pack(entry.channel_id, entry.id))
+                if entry.kind is EntryKind.CREATE and entry.value is not None:
+                    records[key] = entry.value
+                else:
+                    records.pop(key, None)
+            if entry.row and done:
+                if rows and rows[-1].n != entry.row - 1:
+                    self.clear()
+                    return
+                rows.append(JournalRow(entry.row, tuple(done)))
+                done.clear()
+        while len(keys) > MAX_ENTRIES:
+            for _ in rows.popleft().entries:
+                records.pop(keys.popleft(), None)
+
+    def clear(self) -> None:
+        """Forget everything, because the log has lost rows or messages."""
+        self._rows.clear()
+        self._keys.clear()
+        self._records.clear()
+
+    def rows(self, after: int, limit: int, entries: int) -> list[JournalRow] | None:
+        """Return what `LogTables.journal_rows` would, or None if the next row is too old."""
+        if not self._rows or (start := after + 1 - self._rows[0].n) < 0:
+            return None
+        found: list[JournalRow] = []
+        for row in islice(self._rows, start, start + max(limit, 0)):
+            found.append(row)
+            entries -= len(row.entries)
+            if entries < 0:
+                break
+        return found
+
+    def records(self, keys: list[bytes]) -> list[bytes] | None:
+        """Return the records under these keys, or None unless all of them are here."""
+        try:
+            return list(map(self._records.__getitem__, keys))
+        except KeyError:
+            return None

@@ -1,0 +1,284 @@
+"""Reads the message log on LMDB, also in a process beside the one that writes it."""
+
+import asyncio
+import os
+from collections.abc import Callable, Collection, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
+from itertools import starmap
+from pathlib import Path
+from typing import TYPE_CHECKING, Concatenate, ParamSpec, TypeVar
+
+from hearth.core.messages.log import CommitCallback, JournalRow, LogEntry, MessageMarks
+from hearth.core.messages.models import Message
+from hearth.core.ports.errors import StorageOpenError
+from hearth.store.messages import journal
+from hearth.store.messages.snapshot import LogSnapshot
+from hearth.store.messages.swap import LOCK_FILE, lock_log_files
+from hearth.store.messages.tables import MAX_UINT64, LogTables, message_key
+
+if TYPE_CHECKING:
+    import lmdb
+
+P = ParamSpec("P")
+R = TypeVar("R")
+
+COUNT_BATCH_SIZE = 5_000
+"""Maximum messages that one job of the reader counts."""
+
+MAX_INLINE_ENTRIES, MAX_INLINE_LAG_ROWS = 250, 2_000
+"""So few entries of the last rows of the journal are read on the event loop.
+
+They are in memory, and a thread would compete with posts for the interpreter.
+"""
+
+_pack = message_key.pack
+
+
+class LogReader:
+    """The part of `MessageLog` that reads; the port explains the methods."""
+
+    def __init__(self, tables: LogTables) -> None:
+        self._loop = asyncio.get_running_loop()
+        self._open_tables = tables
+        self._scan_lock = asyncio.Lock()
+        """Held by a check, which must not lose its file, and by a compaction."""
+        self._pending: dict[bytes, LogEntry] = {}
+        """The newest entry of each message that is not on disk yet."""
+        self._readers = ThreadPoolExecutor(1, "log-reader")
+
+    @property
+    def _tables(self) -> LogTables:
+        """The current tables. Ask on the event loop, and only once for each read."""
+        return self._open_tables
+
+    def _switch(self, tables: LogTables) -> None:
+        """Read these tables from now on. The old ones close after the reads that are queued."""
+        self._readers.submit(self._open_tables.env.close)
+        self._open_tables = tables
+
+    async def close(self) -> None:
+        self._readers.shutdown()
+        self._open_tables.env.close()
+
+    def get(self, channel_id: int, id: int) -> bytes | None:
+        key = _pack(channel_id, id)
+        queued = self._pending.get(key)
+        return self._tables.get(key) if queued is None else queued.value
+
+    def get_many(self, places: Sequence[tuple[int, int]]) -> list[bytes]:
+        keys = list(starmap(_pack, places))
+        if self._pending.keys().isdisjoint(keys):
+            return self._read_committed(keys)
+        return [record for place in places if (record := self.get(*place)) is not None]
+
+    def _read_committed(self, keys: list[bytes]) -> list[bytes]:
+        return self._tables.get_many(keys)
+
+    async def fetch(self, places: Sequence[tuple[int, int]]) -> list[bytes]:
+        return self.get_many(places)
+
+    async def load_heads(self, channel_ids: Collection[int]) -> None:
+        """Do nothing: this log has all channels."""
+
+    def last_id(self, channel_id: int) -> int | None:
+        tables = self._tables
+        with tables.env.begin() as txn:
+            return tables.heads.get(txn, channel_id)
+
+    async def page(
+        self,
+        channel_id: int,
+        limit: int,
+        *,
+        before: int | None = None,
+        after: int | None = None,
+    ) -> list[bytes]:
+        # The newest messages are in memory and are read at once. Older ones may have to come from
+        # a slow disk, so a thread reads them.
+        if limit <= 0:
+            return []
+        tables = self._tables
+        if before is None and after is None:
+            return tables.page_backward(channel_id, limit, MAX_UINT64)
+        if before is not None and after is not None:
+            raise ValueError("a page is before or after, not both")
+        read = (
+            partial(tables.page_backward, channel_id, limit, before - 1)
+            if before is not None
+            else partial(tables.page_forward, channel_id, limit, after or 0)
+        )
+        return await self._loop.run_in_executor(self._readers, read)
+
+    async def count_after(self, channel_id: int, after: int, limit: int) -> int:
+        # A thread counts in pieces, so that pages of messages need not wait for a long count.
+        total = 0
+        while total < limit:
+            batch_size = min(COUNT_BATCH_SIZE, limit - total)
+            count = partial(self._tables.count_after, channel_id, after, batch_size)
+            found, after = await self._loop.run_in_executor(self._readers, count)
+            total += found
+            if found < batch_size:
+                break
+        return total
+
+    async def load_marks(
+        self, channel_id: int, ids: Sequence[int], user_id: int, *, cold: bool = False
+    ) -> dict[int, MessageMarks]:
+        tables = self._tables
+        return await self._read(tables, cold, tables.marks.read, channel_id, ids, user_id)
+
+    async def mark_users(
+        self, channel_id: int, id: int, name: bytes, after: int, limit: int
+    ) -> list[int]:
+        tables = self._tables
+        return await self._read(
+            tables, True, tables.marks.mark_users, channel_id, id, name, after, limit
+        )
+
+    async def pins(self, channel_id: int) -> list[tuple[int, int]]:
+        tables = self._tables
+        return await self._read(tables, True, tables.marks.pins, channel_id)
+
+    def is_pinned(self, channel_id: int, id: int) -> bool:
+        tables = self._tables
+        with tables.env.begin() as txn:
+            return tables.marks.is_pinned(txn, _pack(channel_id, id))
+
+    def pins_nowait(self, channel_id: int) -> list[tuple[int, int]]:
+        tables = self._tables
+        with tables.env.begin() as txn:
+            return tables.marks.pins(txn, channel_id)
+
+    def last_row(self) -> int:
+        tables = self._tables
+        with tables.env.begin() as txn:
+            return journal.last_row(txn, tables.journal)
+
+    def last_pin_ms(self, channel_id: int) -> int | None:
+        pins = self.pins_nowait(channel_id)
+        return pins[0][0] if pins else None
+
+    def find_nonce(self, key: bytes, wall_ms: int) -> int | None:
+        return self._tables.find_nonce(key, wall_ms)
+
+    async def journal(self, after: int, limit: int, entries: int | None = None) -> list[JournalRow]:
+        if (
+            entries is not None
+            and entries <= MAX_INLINE_ENTRIES
+            and self.last_row() - after <= MAX_INLINE_LAG_ROWS
+        ):
+            return self._tables.journal_rows(after, limit, entries)
+        return await self._loop.run_in_executor(
+            self._readers, self._tables.journal_rows, after, limit, entries
+        )
+
+    def damaged(self) -> list[tuple[int, int]]:
+        keys = sorted(key for key in self._tables.damaged.copy() if len(key) == message_key.size)
+        return [message_key.unpack(key) for key in keys]
+
+    async def channels(self) -> list[int]:
+        tables = self._tables
+        return [*await self._read(tables, True, tables.heads.all)]
+
+    def count(self) -> int:
+        tables = self._tables
+        with tables.env.begin() as txn:
+            return txn.stat(tables.messages)["entries"]
+
+    def max_id(self) -> int:
+        return self._tables.max_id()
+
+    def snapshot(self) -> LogSnapshot:
+        """Return the log as it is now."""
+        return LogSnapshot(self._tables.env, self._tables.messages)
+
+    async def check(
+        self, decode: Callable[[bytes], Message], *, tail_rows: int = 10_000
+    ) -> list[str]:
+        # Each record must be sound and decode to the message of its key. Reactions must match their
+        # counts and belong to a message. The journal must have no gaps, and its end must match the
+        # messages.
+        async with self._scan_lock:
+            return await asyncio.to_thread(self._tables.check, decode, tail_rows)
+
+    async def _read(
+        self,
+        tables: LogTables,
+        cold: bool,
+        read: Callable[Concatenate["lmdb.Transaction[bytes]", P], R],
+        *args: P.args,
+        **kwargs: P.kwargs,
+    ) -> R:
+        """Return the result of `read` in a transaction, from a thread if the disk may be slow."""
+
+        def run() -> R:
+            with tables.env.begin() as txn:
+                return read(txn, *args, **kwargs)
+
+        return await self._loop.run_in_executor(self._readers, run) if cold else run()
+
+
+class ReadOnlyLog(LogReader):
+    """`MessageLog` of a worker that only reads; the owner writes.
+
+    `found` is called on the event loop with each message that turns out to be damaged.
+    """
+
+    def __init__(
+        self,
+        path: Path,
+        map_size_bytes: int,
+        found: Callable[[tuple[int, int]], None] | None = None,
+    ) -> None:
+        self._lock_file = str(path / LOCK_FILE)
+        super().__init__(self._open(path, map_size_bytes))
+        if found is not None:
+            self._open_tables.on_damaged = partial(self._loop.call_soon_threadsafe, found)
+
+    def _open(self, path: Path, map_size_bytes: int) -> LogTables:
+        with lock_log_files(path):
+            tables = LogTables(path, map_size_bytes, read_only=True)
+            self._inode = os.stat(self._lock_file).st_ino
+        return tables
+
+    @property
+    def _tables(self) -> LogTables:
+        self.refresh()
+        return self._open_tables
+
+    def refresh(self) -> None:
+        """Open the log again if a compaction has replaced its files."""
+        try:
+            if os.stat(self._lock_file).st_ino == self._inode:
+                return
+        except FileNotFoundError:
+            return  # Nobody writes before the next lock file exists.
+        old = self._open_tables
+        try:
+            new = self._open(old.path, old.map_size_bytes)
+        except StorageOpenError:
+            # After an interrupted swap the data file is the same, which LMDB opens only once.
+            self._readers.submit(old.env.close).result()
+            self._inode = None
+            new = self._open(old.path, old.map_size_bytes)
+        new.on_damaged, new.damaged = old.on_damaged, old.damaged
+        self._switch(new)
+
+    def subscribe(self, committed: CommitCallback) -> None:
+        """Do nothing: this process writes no batches."""
+
+    def put(self, entry: LogEntry) -> None:
+        raise RuntimeError("only the owner writes messages")
+
+    def require_space(self) -> None:
+        raise RuntimeError("only the owner writes messages")
+
+    def flush_soon(self) -> None:
+        """Do nothing: this process writes no batches."""
+
+    async def trim(self, before: int) -> int:
+        raise RuntimeError("only the owner writes messages")
+
+    async def purge(self, channel_id: int) -> int:
+        raise RuntimeError("only the owner writes messages")

@@ -1,0 +1,5 @@
+"""The `MetadataStore` port in SQL, with one file per resource."""
+
+from hearth.store.metadata.store import SqlMetadataStore
+
+__all__ = ["SqlMetadataStore"]

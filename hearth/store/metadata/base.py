@@ -1,0 +1,46 @@
+"""The base of the classes that answer the directory's reads."""
+
+from typing import TypeVar
+
+from msgspec import Struct
+
+from hearth.store.metadata.tables import Table
+from hearth.store.sql.database import Database, SqlConnection, Value
+
+Row = TypeVar("Row", bound=Struct)
+
+
+class BaseQueries:
+    """Reads on one database.
+
+    Each file of this folder derives a class for its resource, and `SqlMetadataStore` joins them.
+    Their public methods are described by the `MetadataStore` port (`hearth/core/ports/`).
+    """
+
+    def __init__(self, database: Database) -> None:
+        self._database = database
+
+    async def _one(self, table: Table[Row], where: str, *parameters: Value) -> Row | None:
+        """Return the row of `table` for which `where` holds."""
+        return await self._database.read(lambda c: table.one(c, where, parameters))
+
+    async def _few(self, table: Table[Row], rest: str, *parameters: Value) -> list[Row]:
+        """Return a short answer; see `Table.few`."""
+        return await self._database.read(lambda c: table.few(c, rest, parameters))
+
+    async def _many(self, table: Table[Row], rest: str, *parameters: Value) -> list[Row]:
+        """Return a long answer; see `Table.many`."""
+        return await self._database.read(lambda c: table.many(c, rest, parameters))
+
+    async def _ids(self, column: str, source: str, *parameters: Value) -> list[int]:
+        """Return the IDs in `column` of `source`, which begins with FROM."""
+
+        def read(connection: SqlConnection) -> list[int]:
+            return [row[0] for row in connection.bulk([column], source, parameters)]
+
+        return await self._database.read(read)
+
+    async def _value(self, statement: str, *parameters: Value) -> int | None:
+        """Return the only value of a statement's first row, or None if there is no row."""
+        row = await self._database.read(lambda c: c.one(statement, parameters))
+        return None if row is None else row[0]

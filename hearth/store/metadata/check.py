@@ -1,0 +1,156 @@
+"""Finds faults in the metadata, for `hearth admin check`."""
+
+from collections import defaultdict
+from collections.abc import Sequence
+from typing import Any
+
+import msgspec
+
+from hearth.core.guilds.channels import ChannelType
+from hearth.store.metadata.schema import TABLES
+from hearth.store.metadata.tables import Table
+from hearth.store.sql.database import SqlConnection
+
+_BATCH_SIZE = 10_000
+"""Number of rows that are read at a time."""
+
+
+def find_problems(connection: SqlConnection) -> list[str]:
+    """Return a sentence for each fault; none if all is well."""
+    problems = connection.check_integrity()
+    if problems:
+        return problems  # The rest of a damaged file proves nothing.
+    problems += connection.check_foreign_keys()
+    for table in TABLES:
+        problems += _check_table(connection, table)
+    broken = bool(problems)
+    for check in (_check_owners, _check_parents, _check_roles, _check_recipients):
+        try:
+            problems += check(connection)
+        except Exception:
+            # It stumbled over a row that is named above.
+            if not broken:
+                raise
+    return problems
+
+
+def _check_table(connection: SqlConnection, table: Table[Any]) -> list[str]:
+    """Name the rows with text that is not valid UTF-8, or not the JSON that the type needs."""
+    texts = table.text_columns
+    keys = [connection.to_hex(name) if name in table.bytes_columns else name for name in table.key]
+    order = ", ".join(table.key)
+    problems: list[str] = []
+    start = 0
+    rows: Sequence[Sequence[Any]] = [[]] if texts else []
+    while rows:
+        source = f"FROM {table.name} ORDER BY {order} LIMIT {_BATCH_SIZE} OFFSET {start}"
+        rows = _read(connection, keys, texts, source)
+        start += _BATCH_SIZE
+        for row in rows:
+            for column, value in zip(texts, row[len(keys) :], strict=True):
+                if (fault := _check_value(table, column, value)) is not None:
+                    names = zip(table.key, row, strict=False)
+                    key = ", ".join(f"{name} {_format_key(value)}" for name, value in names)
+                    problems.append(f"Table {table.name}, {key}: {column} is {fault}.")
+    return problems
+
+
+def _read(
+    connection: SqlConnection, keys: list[str], texts: list[str], source: str
+) -> Sequence[Sequence[Any]]:
+    """Return rows of keys and texts. If one text is not valid UTF-8, all values are bytes."""
+    try:
+        return connection.bulk([*keys, *texts], source)
+    except Exception:  # noqa: BLE001 - what is wrong with the rows themselves, the next line raises
+        columns = ", ".join(f"CAST({name} AS BLOB)" for name in [*keys, *texts])
+        return connection.all(f"SELECT {columns} {source}")
+
+
+def _format_key(key: int | str | bytes) -> int | str:
+    return key.decode(errors="backslashreplace") if isinstance(key, bytes) else key
+
+
+def _check_value(table: Table[Any], column: str, value: str | bytes | None) -> str | None:
+    """Return what is wrong with one text."""
+    if value is None:
+        return None
+    try:
+        text = value.decode() if isinstance(value, bytes) else value
+    except UnicodeDecodeError:
+        return "not valid UTF-8"
+    if column in table.json_columns:
+        try:
+            msgspec.json.decode(text)
+            table.decode_field(column, text)
+        except (msgspec.DecodeError, UnicodeError):
+            return "not the JSON it should be"
+    return None
+
+
+def _check_owners(connection: SqlConnection) -> list[str]:
+    """Find guilds without their @everyone role, or whose owner is not a member."""
+    source = (
+        "FROM guilds g LEFT JOIN roles r ON r.id = g.id AND r.guild_id = g.id"
+        " LEFT JOIN members m ON m.guild_id = g.id AND m.user_id = g.owner_id"
+        " WHERE r.id IS NULL OR m.user_id IS NULL ORDER BY g.id"
+    )
+    problems: list[str] = []
+    columns = ["g.id", "g.owner_id", "r.id", "m.user_id"]
+    for guild_id, owner_id, role_id, user_id in connection.bulk(columns, source):
+        if role_id is None:
+            problems.append(f"Guild {guild_id} has no @everyone role.")
+        if user_id is None:
+            problems.append(f"Guild {guild_id} is owned by user {owner_id}, who is not a member.")
+    return problems
+
+
+def _check_parents(connection: SqlConnection) -> list[str]:
+    """Find channels and threads under a channel that is not in their guild."""
+    source = (
+        "FROM channels c LEFT JOIN channels p ON p.id = c.parent_id"
+        " WHERE c.parent_id IS NOT NULL AND (p.id IS NULL OR p.guild_id <> c.guild_id)"
+        # The category of a deleted channel may be erased before the channel.
+        " AND c.id NOT IN (SELECT channel_id FROM deleted_channels)"
+        " ORDER BY c.id"
+    )
+    return [
+        f"Channel {channel_id} is under channel {parent_id}, which is not in its guild."
+        for channel_id, parent_id in connection.bulk(["c.id", "c.parent_id"], source)
+    ]
+
+
+def _check_roles(connection: SqlConnection) -> list[str]:
+    """Find members with a role that their guild does not have."""
+    roles: defaultdict[int, set[int]] = defaultdict(set)
+    for guild_id, role_id in connection.bulk(["guild_id", "id"], "FROM roles"):
+        roles[guild_id].add(role_id)
+    source = "FROM members WHERE roles <> '[]' ORDER BY guild_id, user_id"
+    return [
+        f"Member {user_id} of guild {guild_id} has role {role_id}, which is not in the guild."
+        for guild_id, user_id, text in connection.bulk(["guild_id", "user_id", "roles"], source)
+        for role_id in msgspec.json.decode(text, type=list[int])
+        if role_id not in roles[guild_id]
+    ]
+
+
+def _check_recipients(connection: SqlConnection) -> list[str]:
+    """Find recipients of guild channels, and group DMs whose owner is not in them."""
+    source = (
+        "FROM recipients r JOIN channels c ON c.id = r.channel_id"
+        " WHERE c.guild_id IS NOT NULL ORDER BY r.channel_id, r.user_id"
+    )
+    problems = [
+        f"User {user_id} is a recipient of channel {channel_id}, which is a guild's."
+        for channel_id, user_id in connection.bulk(["r.channel_id", "r.user_id"], source)
+    ]
+    source = (
+        "FROM channels c JOIN users u ON u.id = c.owner_id"
+        " LEFT JOIN recipients r ON r.channel_id = c.id AND r.user_id = c.owner_id"
+        f" WHERE c.guild_id IS NULL AND c.type = {int(ChannelType.GROUP_DM)} AND r.user_id IS NULL"
+        " ORDER BY c.id"
+    )
+    problems += [
+        f"Group DM {channel_id} is owned by user {owner_id}, who is not in it."
+        for channel_id, owner_id in connection.bulk(["c.id", "c.owner_id"], source)
+    ]
+    return problems

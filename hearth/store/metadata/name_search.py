@@ -1,0 +1,49 @@
+"""Finds names regardless of case and accents, alike in SQLite and PostgreSQL.
+
+Neither database folds text as `core.text.words` does. So SQL compares the ASCII values, and Python
+the others. Nothing depends on how an earlier version folded a stored name.
+"""
+
+from collections.abc import Callable, Sequence
+
+from hearth.core.text.words import fold
+from hearth.store.sql.database import SqlConnection, Value
+
+_PAGE_SIZE = 2000
+"""Rows that are folded at a time."""
+
+
+def name_condition(
+    connection: SqlConnection,
+    terms: Sequence[str],
+    column: str,
+    *,
+    id: str,
+    source: str,
+    parameters: Sequence[Value] = (),
+    key: Callable[[str], str] = fold,
+) -> tuple[str, list[Value]]:
+    """Return the condition that `column` has all `terms`, and its parameters.
+
+    `source` is a FROM clause with a condition, in which `id` identifies the bearer of a name.
+    """
+    wanted = [folded for term in terms if (folded := key(term.replace("\0", " ")))]
+    if not wanted:
+        return "1 = 1", []
+    paged = f"{source} AND {connection.non_ascii(column)} AND {id} >= ? ORDER BY {id} LIMIT ?"
+    ids: list[int] = []
+    first = 0
+    while True:
+        rows = connection.bulk([id, column], paged, (*parameters, first, _PAGE_SIZE))
+        ids += [row[0] for row in rows if all(map(key(row[1]).__contains__, wanted))]
+        if len(rows) < _PAGE_SIZE:
+            break
+        first = max(rows[-1][0], first + 1)  # The last ID can have more rows.
+    among, value = connection.in_condition(id, ids)
+    likes = " AND ".join([f"lower({column}) LIKE ? ESCAPE '!'"] * len(wanted))
+    return f"({likes} OR {among})", [*map(like_pattern, wanted), value]
+
+
+def like_pattern(text: str) -> str:
+    """Return the pattern for `LIKE ? ESCAPE '!'` that finds `text` anywhere."""
+    return f"%{text.replace('!', '!!').replace('%', '!%').replace('_', '!_')}%"

@@ -1,0 +1,1 @@
+"""SQL tables and queries, one module per resource."""

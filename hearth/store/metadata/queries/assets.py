@@ -1,0 +1,51 @@
+"""Images that people have set, and the blobs that stored data refers to, in SQL."""
+
+from collections.abc import Iterable
+
+from hearth.core.messages.files.assets import Asset
+from hearth.store.metadata.base import BaseQueries
+from hearth.store.metadata.tables import Table
+from hearth.store.sql.database import SqlConnection
+
+ASSETS = Table(Asset, "assets", ["path"])
+
+BLOB_COLUMNS = (
+    ("assets", "blob"),
+    ("attachments", "blob"),
+    ("uploads", "blob"),
+    ("kept_blobs", "blob"),
+)
+"""Every table and column that refers to a blob."""
+
+
+def referenced_blobs(connection: SqlConnection, after: bytes, limit: int) -> list[bytes]:
+    """Return up to `limit` blobs above `after` that stored data refers to, each once, ascending."""
+    union = " UNION ".join(
+        f"SELECT {column} FROM {table} WHERE {column} > ?"  # noqa: S608
+        for table, column in BLOB_COLUMNS
+    )
+    rows = connection.all(f"{union} ORDER BY 1 LIMIT ?", (*([after] * len(BLOB_COLUMNS)), limit))
+    return [bytes(row[0]) for row in rows]
+
+
+class AssetQueries(BaseQueries):
+    """Reads of images and of references to blobs."""
+
+    async def asset(self, path: str) -> Asset | None:
+        return await self._one(ASSETS, "path = ?", path)
+
+    async def referenced_blobs(self, after: bytes, limit: int) -> list[bytes]:
+        return await self._database.read(lambda c: referenced_blobs(c, after, limit))
+
+    async def filter_referenced_blobs(self, blobs: Iterable[bytes]) -> set[bytes]:
+        requested = list(blobs)
+
+        def read(connection: SqlConnection) -> set[bytes]:
+            return {
+                blob
+                for blob in requested
+                for table, column in BLOB_COLUMNS
+                if connection.one(f"SELECT 1 FROM {table} WHERE {column} = ? LIMIT 1", (blob,))  # noqa: S608
+            }
+
+        return await self._database.read(read)

@@ -1,0 +1,64 @@
+"""Attachments of messages, and files that are uploaded before their message, in SQL."""
+
+from collections.abc import Iterable
+
+from hearth.core.messages.files.attachments import PendingUpload, StoredFile
+from hearth.store.metadata.base import BaseQueries
+from hearth.store.metadata.queries.channels import is_hidden_sql
+from hearth.store.metadata.tables import Table
+from hearth.store.sql.database import SqlConnection
+
+ATTACHMENTS = Table(StoredFile, "attachments", ids=["id"], parents=[("channels", "channel_id")])
+UPLOADS = Table(PendingUpload, "uploads", ["name"])
+
+
+class AttachmentQueries(BaseQueries):
+    """Reads of attachments and uploads."""
+
+    async def file(self, id: int) -> StoredFile | None:
+        return await self._one(
+            ATTACHMENTS, f"id = ? AND NOT {is_hidden_sql('attachments.channel_id')}", id
+        )
+
+    async def files_by_id(self, ids: Iterable[int]) -> list[StoredFile]:
+        requested = list(ids)
+
+        def read(connection: SqlConnection) -> list[StoredFile]:
+            condition, parameter = connection.in_condition("id", requested)
+            return ATTACHMENTS.few(connection, f"WHERE {condition}", (parameter,))
+
+        return await self._database.read(read)
+
+    async def message_files(self, message_ids: Iterable[int]) -> list[StoredFile]:
+        requested = list(message_ids)
+
+        def read(connection: SqlConnection) -> list[StoredFile]:
+            found: list[StoredFile] = []
+            for message_id in requested:
+                clause = "WHERE message_id = ? ORDER BY id"
+                found += ATTACHMENTS.few(connection, clause, (message_id,))
+            return found
+
+        return await self._database.read(read)
+
+    async def unclaimed_files(self, before: int, limit: int) -> list[StoredFile]:
+        clause = "WHERE message_id IS NULL AND scheduled_id IS NULL AND id < ? ORDER BY id LIMIT ?"
+        return await self._few(ATTACHMENTS, clause, before, limit)
+
+    async def guild_file_bytes(self, guild_id: int) -> int:
+        statement = (
+            "SELECT coalesce(sum(a.size), 0) FROM channels c"
+            " JOIN attachments a ON a.channel_id = c.id WHERE c.guild_id = ?"
+        )
+        return await self._value(statement, guild_id) or 0
+
+    async def user_file_bytes(self, user_id: int) -> int:
+        statement = "SELECT coalesce(sum(size), 0) FROM attachments WHERE user_id = ?"
+        return await self._value(statement, user_id) or 0
+
+    async def upload(self, name: str) -> PendingUpload | None:
+        return await self._one(UPLOADS, "name = ?", name)
+
+    async def expired_uploads(self, before_ms: int, limit: int) -> list[PendingUpload]:
+        clause = "WHERE created_at_ms < ? ORDER BY created_at_ms LIMIT ?"
+        return await self._few(UPLOADS, clause, before_ms, limit)

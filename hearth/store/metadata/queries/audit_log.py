@@ -1,0 +1,51 @@
+"""Audit log entries in SQL."""
+
+from collections.abc import Collection
+
+from hearth.core.guilds.audit_log import AuditEntry
+from hearth.core.ids import MAX_ID
+from hearth.store.metadata.base import BaseQueries
+from hearth.store.metadata.tables import Table
+from hearth.store.sql.database import SqlConnection, Value
+
+AUDIT_LOG = Table(AuditEntry, "audit_log", ids=["id"], json=["changes", "options"])
+
+
+class AuditQueries(BaseQueries):
+    """Reads of the audit log."""
+
+    async def audit_entries(
+        self,
+        guild_id: int,
+        limit: int,
+        *,
+        before: int | None = None,
+        after: int | None = None,
+        user_id: int | None = None,
+        action_type: int | None = None,
+        target_id: int | None = None,
+        hidden_channel_ids: Collection[int] = (),
+    ) -> list[AuditEntry]:
+        where = "WHERE guild_id = ? AND id < ? AND id > ?"
+        parameters: list[Value] = [
+            guild_id,
+            MAX_ID if before is None else before,
+            -1 if after is None else after,
+        ]
+        only = {"user_id": user_id, "action_type": action_type, "target_id": target_id}
+        for column, value in only.items():
+            if value is not None:
+                where += f" AND {column} = ?"
+                parameters.append(value)
+        order = "DESC" if after is None else "ASC"
+
+        def read(connection: SqlConnection) -> list[AuditEntry]:
+            condition, values = where, parameters
+            if hidden_channel_ids:
+                is_hidden, ids = connection.in_condition("channel_id", hidden_channel_ids)
+                condition += f" AND (channel_id IS NULL OR NOT ({is_hidden}))"
+                values = [*parameters, ids]
+            clause = f"{condition} ORDER BY id {order} LIMIT ?"
+            return AUDIT_LOG.many(connection, clause, [*values, limit])
+
+        return await self._database.read(read)

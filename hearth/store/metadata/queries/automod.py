@@ -1,0 +1,6 @@
+"""Automod rules in SQL."""
+
+from hearth.core.moderation.automod.models import AutomodRule
+from hearth.store.metadata.tables import Table
+
+AUTOMOD_RULES = Table(AutomodRule, "automod_rules", ids=["id"])

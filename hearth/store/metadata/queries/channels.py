@@ -1,0 +1,51 @@
+"""Channels and threads in SQL."""
+
+from collections.abc import Sequence
+
+from msgspec import Struct
+
+from hearth.core.guilds.channels import Channel
+from hearth.store.metadata.base import BaseQueries
+from hearth.store.metadata.tables import Table
+from hearth.store.sql.database import SqlConnection
+
+IS_THREAD = "type BETWEEN 10 AND 12"
+
+IS_DELETED = "EXISTS (SELECT 1 FROM deleted_channels WHERE channel_id = channels.id)"
+"""The condition that a row of `channels` is deleted and kept (`DeletedChannel`)."""
+
+
+def is_hidden_sql(column: str) -> str:
+    """Return the condition that the channel in `column`, or its parent, is deleted and kept."""
+    return (
+        "EXISTS (SELECT 1 FROM channels h JOIN deleted_channels d"  # noqa: S608
+        f" ON d.channel_id IN (h.id, h.parent_id) WHERE h.id = {column})"
+    )
+
+
+class _ChannelTable(Table[Channel]):
+    """The table of channels. A deleted channel takes its threads along."""
+
+    def delete(self, connection: SqlConnection, structs: Sequence[Struct]) -> None:
+        super().delete(connection, structs)
+        ids = [struct.id for struct in structs if isinstance(struct, Channel)]
+        condition, parents = connection.in_condition("parent_id", ids)
+        connection.execute(f"DELETE FROM channels WHERE {condition} AND {IS_THREAD}", (parents,))  # noqa: S608
+
+
+CHANNELS = _ChannelTable(Channel, "channels", ids=["id"])
+
+
+def _load_aggregate_ids(connection: SqlConnection, channel_ids: list[int]) -> dict[int, int]:
+    condition, ids = connection.in_condition("id", channel_ids)
+    source = f"FROM channels WHERE {condition}"
+    return {
+        row[0]: row[1] for row in connection.bulk(["id", "coalesce(guild_id, id)"], source, [ids])
+    }
+
+
+class ChannelQueries(BaseQueries):
+    """Reads of channels."""
+
+    async def aggregate_id_of(self, channel_id: int) -> int | None:
+        return await self._database.read_batched(_load_aggregate_ids, channel_id)

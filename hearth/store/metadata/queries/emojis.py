@@ -1,0 +1,21 @@
+"""Emojis in SQL, and the images that earlier versions stored here."""
+
+from hearth.core.messages.expressions.emojis import Emoji, EmojiImage
+from hearth.store.metadata.base import BaseQueries
+from hearth.store.metadata.tables import Table
+
+EMOJIS = Table(Emoji, "emojis", ids=["id"])
+EMOJI_IMAGES = Table(EmojiImage, "emoji_images", ["emoji_id"])
+
+
+class EmojiQueries(BaseQueries):
+    """Reads of emojis."""
+
+    async def emoji(self, emoji_id: int) -> Emoji | None:
+        return await self._one(EMOJIS, "id = ?", emoji_id)
+
+    async def emoji_image(self, emoji_id: int) -> EmojiImage | None:
+        return await self._one(EMOJI_IMAGES, "emoji_id = ?", emoji_id)
+
+    async def emoji_images(self, limit: int) -> list[EmojiImage]:
+        return await self._few(EMOJI_IMAGES, "ORDER BY emoji_id LIMIT ?", limit)

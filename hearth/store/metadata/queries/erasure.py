@@ -1,0 +1,168 @@
+"""Copies of deleted things in SQL."""
+
+from collections.abc import Callable, Collection, Sequence
+from functools import partial
+from itertools import chain
+
+from hearth.core.guilds.audit_log import AuditAction as A
+from hearth.core.guilds.channels import Channel
+from hearth.core.imports.claims.models import ImportedAuthor
+from hearth.core.messages.erasure.models import DELETED_NAME, Erasure, MessageCopy, RetainedTitle
+from hearth.core.messages.erasure.redaction import redact_action, redact_audit_entry, redact_report
+from hearth.core.users.auth.models import DELETED
+from hearth.store.metadata.base import BaseQueries, Row
+from hearth.store.metadata.queries.audit_log import AUDIT_LOG
+from hearth.store.metadata.queries.channels import CHANNELS, IS_THREAD, is_hidden_sql
+from hearth.store.metadata.queries.claims import AUTHORS
+from hearth.store.metadata.queries.reports import REPORTS
+from hearth.store.metadata.queries.undo import ACTIONS
+from hearth.store.metadata.tables import Table
+from hearth.store.sql.database import SqlConnection, Value
+
+COPIES = Table(
+    MessageCopy,
+    "copies",
+    ["channel_id", "id"],
+    parents=[("channels", "channel_id"), ("channels", "source_channel_id")],
+)
+KEPT_TITLES = Table(RetainedTitle, "kept_titles", ["thread_id"])
+ERASURES = Table(Erasure, "erasures", ["user_id"], monotonic="state")
+
+ERASURE_TABLES = (COPIES, KEPT_TITLES, ERASURES)
+
+_ANY_GUILD = "guild_id IN (SELECT id FROM guilds)"
+"""Always true. It lets a query use an index that begins with the guild."""
+
+_ABOUT_THREAD = f"action_type BETWEEN {A.THREAD_CREATE} AND {A.THREAD_DELETE}"
+_ABOUT_VOICE = (
+    f"(action_type BETWEEN {A.STAGE_INSTANCE_CREATE} AND {A.STAGE_INSTANCE_DELETE}"
+    f" OR action_type = {A.VOICE_CHANNEL_STATUS_UPDATE})"
+)
+
+_STALE = (
+    "source_channel_id IS NULL",
+    "hidden = 0 AND source_channel_id IN (SELECT channel_id FROM deleted_channels UNION ALL"
+    " SELECT id FROM channels WHERE parent_id IN (SELECT channel_id FROM deleted_channels))",
+    f"hidden = 1 AND NOT {is_hidden_sql('copies.source_channel_id')}",
+)
+
+
+class ErasureQueries(BaseQueries):
+    """Reads of copies, and redactions. Each redaction is one transaction, so it loses no change."""
+
+    async def copies_of(self, source_ids: Collection[int]) -> list[MessageCopy]:
+        return await self._select_in(COPIES, "source_id", source_ids)
+
+    async def stale_copies(self, limit: int) -> list[MessageCopy]:
+        for condition in _STALE:
+            if found := await self._many(COPIES, f"WHERE {condition} LIMIT ?", limit):
+                return found
+        return []
+
+    async def threads_started_by(self, guild_id: int, user_ids: Collection[int]) -> list[int]:
+        return await self._select_from_threads(
+            "id", user_ids, "AND guild_id = ? ORDER BY id", guild_id
+        )
+
+    async def guilds_with_threads_by(self, user_ids: Collection[int]) -> list[int]:
+        return await self._select_from_threads("guild_id", user_ids, "GROUP BY guild_id")
+
+    async def has_retained_replies(self, thread_id: int, owner_id: int) -> bool:
+        statement = (
+            "SELECT 1 FROM kept_messages WHERE channel_id = ? AND coalesce(author_id, 0) <> ?"
+        )
+        return await self._value(statement, thread_id, owner_id) is not None
+
+    async def retained_titles(self, action_ids: Collection[int]) -> list[RetainedTitle]:
+        return await self._select_in(KEPT_TITLES, "action_id", action_ids)
+
+    async def open_dms_with(self, user_id: int) -> list[tuple[int, Channel]]:
+        columns = ["other.user_id", *(f"c.{name}" for name in CHANNELS.columns)]
+        source = (
+            "FROM recipients own JOIN channels c ON c.id = own.channel_id"
+            " JOIN recipients other ON other.channel_id = c.id AND other.user_id <> own.user_id"
+            " JOIN users u ON u.id = other.user_id"
+            " WHERE own.user_id = ? AND c.pair IS NOT NULL AND other.open = 1 AND u.bot = 0"
+        )
+        rows = await self._database.read(lambda c: c.bulk(columns, source, (user_id,)))
+        return [(row[0], CHANNELS.from_row(row[1:])) for row in rows]
+
+    async def erasure_states(self) -> dict[int, int]:
+        source = f"FROM accounts LEFT JOIN erasures USING (user_id) WHERE disabled = {DELETED}"
+        rows = await self._database.read(lambda c: c.bulk(["user_id", "state"], source))
+        return {user_id: state or 0 for user_id, state in rows}
+
+    async def objecting_authors(self) -> list[ImportedAuthor]:
+        wanted = "SELECT o.state FROM objections o WHERE o.mark = imported_authors.mark"
+        return await self._many(AUTHORS, f"WHERE state < ({wanted})")
+
+    async def redact_user(self, user_id: int, *, purge: bool) -> None:
+        def write(connection: SqlConnection) -> None:
+            about = f"{_ANY_GUILD} AND target_id = ? AND action_type = {A.MEMBER_UPDATE}"
+            _redact_entries(connection, {"nick"}, about, [user_id])
+            _rewrite(connection, ACTIONS, redact_action, about, [user_id])
+            redacted = partial(redact_report, user_id=user_id, purge=purge)
+            quoted = "user_id = ? OR context LIKE ?"
+            _rewrite(connection, REPORTS, redacted, quoted, [user_id, f"%{user_id}%"])
+            connection.execute(
+                "UPDATE copies SET source_channel_id = NULL WHERE source_id = ?", [user_id]
+            )
+            if kept := KEPT_TITLES.many(connection, "WHERE user_id = ?", [user_id]):
+                _redact_titles(connection, [title.thread_id for title in kept])
+                KEPT_TITLES.delete(connection, kept)
+            if purge:
+                written = f"user_id = ? AND ({_ABOUT_THREAD} OR {_ABOUT_VOICE})"
+                _redact_entries(connection, {"name", "topic", "status"}, written, [user_id])
+
+        await self._database.write(write)
+
+    async def redact_titles(self, thread_ids: Collection[int] | None) -> None:
+        if thread_ids is None:
+            exists = "EXISTS (SELECT 1 FROM channels c WHERE c.id = audit_log.target_id)"
+            source = f"FROM audit_log WHERE {_ABOUT_THREAD} AND NOT {exists}"
+            thread_ids = await self._ids("target_id", source)
+        if thread_ids:
+            await self._database.write(partial(_redact_titles, thread_ids=thread_ids))
+
+    async def _select_in(self, table: Table[Row], column: str, ids: Collection[int]) -> list[Row]:
+        if not ids:
+            return []
+        found = await self._database.read(lambda c: table.group_by(c, column, ids))
+        return [*chain.from_iterable(found.values())]
+
+    async def _select_from_threads(
+        self, column: str, owner_ids: Collection[int], rest: str, *parameters: Value
+    ) -> list[int]:
+        def read(connection: SqlConnection) -> list[int]:
+            owned, ids = connection.in_condition("owner_id", owner_ids)
+            source = f"FROM channels WHERE {IS_THREAD} AND {owned} {rest}"
+            return [id for (id,) in connection.bulk([column], source, (ids, *parameters))]
+
+        return await self._database.read(read)
+
+
+def _redact_titles(connection: SqlConnection, thread_ids: Collection[int]) -> None:
+    about, ids = connection.in_condition("target_id", thread_ids)
+    _redact_entries(connection, {"name"}, f"{_ANY_GUILD} AND {about} AND {_ABOUT_THREAD}", [ids])
+    inside, ids = connection.in_condition("channel_id", thread_ids)
+    connection.execute(
+        f"UPDATE reports SET channel_name = ? WHERE {inside} AND parent_id IS NOT NULL",  # noqa: S608
+        [DELETED_NAME, ids],
+    )
+
+
+def _redact_entries(
+    connection: SqlConnection, keys: set[str], where: str, parameters: Sequence[Value]
+) -> None:
+    _rewrite(connection, AUDIT_LOG, partial(redact_audit_entry, keys=keys), where, parameters)
+
+
+def _rewrite(
+    connection: SqlConnection,
+    table: Table[Row],
+    change: Callable[[Row], Row],
+    where: str,
+    parameters: Sequence[Value],
+) -> None:
+    rows = table.many(connection, f"WHERE {where}", parameters)
+    table.save(connection, [after for row in rows if (after := change(row)) != row])

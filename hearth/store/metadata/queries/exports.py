@@ -1,0 +1,24 @@
+"""Exports of people's data and of guilds in SQL."""
+
+from hearth.core.operator.exports import GuildExport, Harvest
+from hearth.store.metadata.base import BaseQueries
+from hearth.store.metadata.tables import Table
+
+HARVESTS = Table(Harvest, "harvests", ["user_id"], ids=["id"])
+GUILD_EXPORTS = Table(GuildExport, "guild_exports", ["guild_id"], ids=["id"])
+
+
+class ExportQueries(BaseQueries):
+    """Reads of data exports."""
+
+    async def harvest(self, user_id: int) -> Harvest | None:
+        return await self._one(HARVESTS, "user_id = ?", user_id)
+
+    async def harvests(self) -> list[Harvest]:
+        return await self._many(HARVESTS, "ORDER BY id")
+
+    async def guild_export(self, guild_id: int) -> GuildExport | None:
+        return await self._one(GUILD_EXPORTS, "guild_id = ?", guild_id)
+
+    async def guild_exports(self) -> list[GuildExport]:
+        return await self._many(GUILD_EXPORTS, "ORDER BY id")

@@ -1,0 +1,115 @@
+"""Guilds in SQL."""
+
+from collections.abc import Iterable
+from typing import TypeVar
+
+from hearth.core.community.scheduled_events.models import ACTIVE, ScheduledEvent
+from hearth.core.guilds.channels import Channel
+from hearth.core.guilds.models import Guild, Snapshot
+from hearth.core.guilds.roles import Role
+from hearth.core.messages.expressions.emojis import Emoji
+from hearth.core.messages.expressions.stickers import Sticker
+from hearth.core.moderation.automod.models import AutomodRule
+from hearth.core.voice.soundboard import Sound
+from hearth.core.webhooks.models import Webhook
+from hearth.store.metadata.base import BaseQueries
+from hearth.store.metadata.queries.automod import AUTOMOD_RULES
+from hearth.store.metadata.queries.channels import CHANNELS, IS_DELETED
+from hearth.store.metadata.queries.emojis import EMOJIS
+from hearth.store.metadata.queries.members import load_guild_members
+from hearth.store.metadata.queries.oauth import INTEGRATIONS
+from hearth.store.metadata.queries.roles import ROLES
+from hearth.store.metadata.queries.scheduled_events import SCHEDULED_EVENTS
+from hearth.store.metadata.queries.soundboard import SOUNDS
+from hearth.store.metadata.queries.stickers import STICKERS
+from hearth.store.metadata.queries.threads import assemble_threads
+from hearth.store.metadata.queries.webhooks import WEBHOOKS
+from hearth.store.metadata.tables import Table
+from hearth.store.sql.database import SqlConnection
+
+GUILDS = Table(Guild, "guilds", ids=["id"])
+
+Part = TypeVar("Part", AutomodRule, Role, Emoji, Sticker, Sound, Channel, Webhook, ScheduledEvent)
+
+_GUILD_COLUMNS = {
+    **dict.fromkeys(("channels", "roles", "emojis", "stickers", "webhooks"), "guild_id"),
+    **dict.fromkeys(("users", "application_emojis"), "-1"),
+    "guilds": "id",
+}
+"""Tables whose IDs appear in addresses or as keys of aggregates, with the guild of a row."""
+
+
+def load_guild_snapshots(connection: SqlConnection, ids: list[int]) -> dict[int, Snapshot]:
+    """Return whole guilds by ID, each table in order of its IDs."""
+    guilds = GUILDS.group_by(connection, "id", ids)
+
+    def parts(table: Table[Part], condition: str = "") -> dict[int, dict[int, Part]]:
+        rows = table.group_by(connection, "guild_id", guilds, f"{condition} ORDER BY id")
+        return {key: {row.id: row for row in rows[key]} for key in guilds}
+
+    all_channels = parts(CHANNELS, f"AND archived = 0 AND NOT {IS_DELETED}")
+    roles, rules, webhooks = parts(ROLES), parts(AUTOMOD_RULES), parts(WEBHOOKS)
+    emojis, stickers, sounds = parts(EMOJIS), parts(STICKERS), parts(SOUNDS)
+    events = parts(SCHEDULED_EVENTS, f"AND status <= {int(ACTIVE)}")
+    integrations = INTEGRATIONS.group_by(connection, "guild_id", guilds, "ORDER BY bot_id")
+    found: dict[int, Snapshot] = {}
+    for key, (guild,) in guilds.items():
+        members, users = load_guild_members(connection, key)
+        rows = all_channels[key].values()
+        channels = {row.id: row for row in rows if not row.is_thread}
+        active = [row for row in rows if row.is_thread and row.parent_id in channels]
+        found[key] = Snapshot(
+            guild=guild,
+            channels=channels,
+            threads={each.channel.id: each for each in assemble_threads(connection, active)},
+            roles=roles[key],
+            members=members,
+            users=users,
+            presences={},
+            integrations={each.bot_id: each for each in integrations[key]},
+            emojis=emojis[key],
+            stickers=stickers[key],
+            automod_rules=rules[key],
+            sounds=sounds[key],
+            scheduled_events=events[key],
+            webhooks={i: each for i, each in webhooks[key].items() if each.channel_id in channels},
+        )
+    return found
+
+
+class GuildQueries(BaseQueries):
+    """Reads of guilds."""
+
+    async def guild(self, guild_id: int) -> Snapshot | None:
+        return await self._database.read_batched(load_guild_snapshots, guild_id, consistent=True)
+
+    async def guild_ids(self) -> list[int]:
+        return await self._ids("id", "FROM guilds ORDER BY id")
+
+    async def guild_ids_by_name(self, name: str) -> list[int]:
+        return await self._ids("id", "FROM guilds WHERE name = ? ORDER BY id", name)
+
+    async def listed_guilds(self) -> list[Guild]:
+        return await self._many(GUILDS, "WHERE features LIKE ? ORDER BY id", '%"DISCOVERABLE"%')
+
+    async def member_count(self, guild_id: int) -> int:
+        return await self._value("SELECT count(*) FROM members WHERE guild_id = ?", guild_id) or 0
+
+    async def guilds_owned_by(self, user_id: int) -> list[int]:
+        return await self._ids("id", "FROM guilds WHERE owner_id = ? ORDER BY id", user_id)
+
+    async def ids_used_elsewhere(self, guild_id: int, ids: Iterable[int]) -> set[int]:
+        requested = list(ids)
+
+        def read(connection: SqlConnection) -> set[int]:
+            condition, parameter = connection.in_condition("id", requested)
+            return {
+                id
+                for table, owner in _GUILD_COLUMNS.items()
+                for id, owner_id in connection.bulk(
+                    ["id", owner], f"FROM {table} WHERE {condition}", (parameter,)
+                )
+                if owner_id != guild_id
+            }
+
+        return await self._database.read(read)

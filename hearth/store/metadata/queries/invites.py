@@ -1,0 +1,22 @@
+"""Invites in SQL."""
+
+from hearth.core.guilds.invites import Invite
+from hearth.store.metadata.base import BaseQueries
+from hearth.store.metadata.queries.channels import is_hidden_sql
+from hearth.store.metadata.tables import Table
+
+INVITES = Table(Invite, "invites", ["code"])
+
+
+class InviteQueries(BaseQueries):
+    """Reads of invites."""
+
+    async def invite(self, code: str) -> Invite | None:
+        return await self._one(
+            INVITES, f"code = ? AND NOT {is_hidden_sql('invites.channel_id')}", code
+        )
+
+    async def guild_invites(self, guild_id: int) -> list[Invite]:
+        return await self._many(
+            INVITES, "WHERE guild_id = ? ORDER BY created_at_ms, code", guild_id
+        )

@@ -1,0 +1,28 @@
+"""Passkeys and accounts at providers in SQL."""
+
+from hearth.core.users.auth.login_methods import Passkey, SsoIdentity, UsedChallenge
+from hearth.store.metadata.base import BaseQueries
+from hearth.store.metadata.tables import Table
+
+PASSKEYS = Table(Passkey, "passkeys", ids=["id"])
+USED_CHALLENGES = Table(UsedChallenge, "used_challenges", ["user_id", "challenge"])
+IDENTITIES = Table(SsoIdentity, "identities", ids=["id"])
+
+
+class LoginMethodQueries(BaseQueries):
+    """Reads of the ways to log in without a password."""
+
+    async def passkey(self, credential_id: bytes) -> Passkey | None:
+        return await self._one(PASSKEYS, "credential_id = ?", credential_id)
+
+    async def passkeys(self, user_id: int) -> list[Passkey]:
+        return await self._few(PASSKEYS, "WHERE user_id = ? ORDER BY id", user_id)
+
+    async def used_challenges(self, user_id: int) -> list[UsedChallenge]:
+        return await self._few(USED_CHALLENGES, "WHERE user_id = ? ORDER BY challenge", user_id)
+
+    async def identity(self, issuer: str, subject: str) -> SsoIdentity | None:
+        return await self._one(IDENTITIES, "issuer = ? AND subject = ?", issuer, subject)
+
+    async def identities(self, user_id: int) -> list[SsoIdentity]:
+        return await self._few(IDENTITIES, "WHERE user_id = ? ORDER BY id", user_id)

@@ -1,0 +1,114 @@
+"""Invites, former names, flags, notes and last visits of people in SQL."""
+
+from collections.abc import Iterable
+
+from hearth.core.moderation.member_records import (
+    FormerName,
+    JoinSource,
+    LastSeen,
+    MemberFlag,
+    ModeratorNote,
+)
+from hearth.core.text.words import fold
+from hearth.store.metadata.base import BaseQueries
+from hearth.store.metadata.name_search import name_condition
+from hearth.store.metadata.tables import Table
+from hearth.store.sql.database import SqlConnection, Value
+
+JOIN_SOURCES = Table(JoinSource, "arrivals", ["guild_id", "user_id"])
+FORMER_NAMES = Table(FormerName, "former_names", ["guild_id", "user_id", "name"])
+MEMBER_FLAGS = Table(MemberFlag, "member_flags", ["guild_id", "user_id"])
+MODERATOR_NOTES = Table(ModeratorNote, "moderator_notes", ids=["id"])
+LAST_SEEN = Table(LastSeen, "visits", ["user_id"], parents=[("users", "user_id")])
+
+MEMBER_RECORD_TABLES = (JOIN_SOURCES, FORMER_NAMES, MEMBER_FLAGS, MODERATOR_NOTES, LAST_SEEN)
+
+_PAGE_SIZE = 10_000
+"""IDs decoded at a time. They take about a millisecond, in which the event loop cannot run."""
+
+
+def _former_name_condition(
+    connection: SqlConnection, guild_id: int, text: str
+) -> tuple[str, list[Value]]:
+    source = "FROM former_names WHERE guild_id = ?"
+    return name_condition(
+        connection, [text], "folded", id="user_id", source=source, parameters=[guild_id]
+    )
+
+
+class MemberRecordQueries(BaseQueries):
+    """Reads of what moderators keep of people."""
+
+    async def get_join_source(self, guild_id: int, user_id: int) -> JoinSource | None:
+        return await self._one(JOIN_SOURCES, "guild_id = ? AND user_id = ?", guild_id, user_id)
+
+    async def list_join_sources(self, user_id: int) -> list[JoinSource]:
+        return await self._many(JOIN_SOURCES, "WHERE user_id = ? ORDER BY guild_id", user_id)
+
+    async def list_former_names(
+        self, user_id: int, guild_id: int | None = None
+    ) -> list[FormerName]:
+        order = "ORDER BY until_ms DESC, name"
+        if guild_id is None:
+            return await self._many(FORMER_NAMES, f"WHERE user_id = ? {order}", user_id)
+        clause = f"WHERE guild_id = ? AND user_id = ? {order}"
+        return await self._many(FORMER_NAMES, clause, guild_id, user_id)
+
+    async def search_former_names(self, guild_id: int, folded: str) -> set[int]:
+        condition, values = await self._database.read(
+            lambda c: _former_name_condition(c, guild_id, folded)
+        )
+        source = f"FROM former_names m WHERE m.guild_id = ? AND {condition}"
+        return await self._select_user_ids(source, guild_id, *values)
+
+    async def get_matching_former_names(
+        self, guild_id: int, user_ids: Iterable[int], folded: str
+    ) -> dict[int, str]:
+        wanted = list(user_ids)
+
+        def read(connection: SqlConnection) -> dict[int, str]:
+            among, ids = connection.in_condition("user_id", wanted)
+            clause = f"WHERE guild_id = ? AND {among} ORDER BY until_ms"
+            found = FORMER_NAMES.many(connection, clause, (guild_id, ids))
+            return {each.user_id: each.name for each in found if fold(folded) in fold(each.name)}
+
+        return await self._database.read(read)
+
+    async def get_flagged_user_ids(self, guild_id: int) -> set[int]:
+        return await self._select_user_ids("FROM member_flags m WHERE m.guild_id = ?", guild_id)
+
+    async def list_moderator_notes(self, guild_id: int, user_id: int) -> list[ModeratorNote]:
+        clause = "WHERE user_id = ? AND guild_id = ? ORDER BY id DESC"
+        return await self._many(MODERATOR_NOTES, clause, user_id, guild_id)
+
+    async def list_notes_by_author(self, author_id: int) -> list[ModeratorNote]:
+        return await self._many(MODERATOR_NOTES, "WHERE author_id = ? ORDER BY id", author_id)
+
+    async def get_last_seen_days(self, user_ids: Iterable[int]) -> dict[int, int]:
+        wanted = list(user_ids)
+
+        def read(connection: SqlConnection) -> dict[int, int]:
+            among, ids = connection.in_condition("user_id", wanted)
+            found = LAST_SEEN.many(connection, f"WHERE {among}", (ids,))
+            return {each.user_id: each.day for each in found}
+
+        return await self._database.read(read)
+
+    async def get_active_member_ids(self, guild_id: int, since_day: int) -> set[int]:
+        source = (
+            "FROM members m JOIN visits v ON v.user_id = m.user_id"
+            " WHERE m.guild_id = ? AND v.day >= ?"
+        )
+        return await self._select_user_ids(source, guild_id, since_day)
+
+    async def _select_user_ids(self, source: str, *parameters: Value) -> set[int]:
+        """Return `m.user_id` of all rows of `source`, which ends with a condition."""
+        paged = f"{source} AND m.user_id > ? ORDER BY m.user_id LIMIT ?"
+        found: set[int] = set()
+        after = -1
+        while True:
+            page = await self._ids("m.user_id", paged, *parameters, after, _PAGE_SIZE)
+            found.update(page)
+            if len(page) < _PAGE_SIZE:
+                return found
+            after = page[-1]

@@ -1,0 +1,81 @@
+"""Members in SQL."""
+
+from typing import Any
+
+from hearth.core.guilds.members import Member
+from hearth.core.users.models import User
+from hearth.store.metadata.base import BaseQueries
+from hearth.store.metadata.queries.users import USERS
+from hearth.store.metadata.tables import Table
+from hearth.store.sql.database import SqlConnection
+
+MEMBERS = Table(Member, "members", ["guild_id", "user_id"])
+
+_PAGE_SIZE = 2_000
+"""Rows decoded at a time. They take about a millisecond, in which the event loop cannot run."""
+
+_COLUMNS = [f"m.{column}" for column in MEMBERS.columns] + [f"u.{name}" for name in USERS.columns]
+_GUILD_ID, _USER_ID = map(MEMBERS.columns.index, ("guild_id", "user_id"))
+_ID = USERS.columns.index("id")
+
+
+def load_guild_members(
+    connection: SqlConnection, guild_id: int
+) -> tuple[dict[int, Member], dict[int, User]]:
+    """Return a guild's members and their users, by user ID.
+
+    Equal IDs and equal sets of roles share one object, which saves a third of the memory.
+    """
+    members: dict[int, Member] = {}
+    users: dict[int, User] = {}
+    ids: dict[int, int] = {}
+    sets: dict[str, tuple[int, ...]] = {}
+
+    def intern_roles(text: str) -> tuple[int, ...]:
+        if (found := sets.get(text)) is None:
+            roles = MEMBERS.decode_field("roles", text)
+            found = sets[text] = tuple([ids.setdefault(role, role) for role in roles])
+        return found
+
+    decode_member = MEMBERS.reader(roles=intern_roles)
+    width = len(MEMBERS.columns)
+    after = -1
+    while rows := _read_page(connection, guild_id, after):
+        for row in rows:
+            after = row[_USER_ID]
+            row[_GUILD_ID] = guild_id
+            row[width + _ID] = after
+            members[after] = decode_member(row[:width])
+            users[after] = USERS.from_row(row[width:])
+        if len(rows) < _PAGE_SIZE:
+            break
+    return members, users
+
+
+def _read_page(connection: SqlConnection, guild_id: int, after: int) -> list[list[Any]]:
+    source = (
+        "FROM members m JOIN users u ON u.id = m.user_id"
+        " WHERE m.guild_id = ? AND m.user_id > ? ORDER BY m.user_id LIMIT ?"
+    )
+    return connection.bulk(_COLUMNS, source, (guild_id, after, _PAGE_SIZE))
+
+
+class MemberQueries(BaseQueries):
+    """Reads of memberships."""
+
+    async def temporary_members(self) -> list[Member]:
+        return await self._many(MEMBERS, "WHERE temporary = 1 AND roles = '[]'")
+
+    async def user_guild_ids(self, user_id: int) -> list[int]:
+        return await self._ids(
+            "guild_id", "FROM members WHERE user_id = ? ORDER BY guild_id", user_id
+        )
+
+    async def shared_guilds(self, user_id: int, other_id: int, wall_ms: int) -> dict[int, bool]:
+        statement = (
+            "SELECT g.id, a.holds, g.dms_disabled_until_ms FROM members a"
+            " JOIN members b ON b.guild_id = a.guild_id AND b.user_id = ?"
+            " JOIN guilds g ON g.id = a.guild_id WHERE a.user_id = ?"
+        )
+        rows = await self._database.read(lambda c: c.all(statement, (other_id, user_id)))
+        return {row[0]: not row[1] and (row[2] or 0) <= wall_ms for row in rows}

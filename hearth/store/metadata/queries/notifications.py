@@ -1,0 +1,130 @@
+"""Everything that decides about notifications in SQL, read for many people at once."""
+
+from collections.abc import Iterable, Mapping, Sequence
+
+import msgspec
+
+from hearth.core.notifications.models import (
+    PREFERENCES_SETTING_KIND,
+    Decision,
+    RecipientSettings,
+    StoredDecisions,
+    merge_decisions,
+    parse_preferences,
+)
+from hearth.core.users.settings import JSON_SETTINGS, NotificationSettings
+from hearth.store.metadata.base import BaseQueries
+from hearth.store.metadata.queries.relationships import BLOCKED, NOTIFICATION_SETTINGS, SETTINGS
+from hearth.store.metadata.tables import Table
+from hearth.store.sql.database import SqlConnection
+
+DECISIONS = Table(
+    StoredDecisions, "notification_decisions", ["user_id"], parents=[("users", "user_id")]
+)
+
+
+class _ClientSettings(msgspec.Struct):
+    """The part of a person's settings that notifications depend on."""
+
+    status: str = "online"
+    locale: str = "en-US"
+
+
+_decode_decisions = msgspec.msgpack.Decoder(list[Decision]).decode
+_encode_decisions = msgspec.msgpack.Encoder().encode
+_decode_client_settings = msgspec.json.Decoder(_ClientSettings).decode
+_DEFAULTS = _ClientSettings()
+
+
+class NotificationQueries(BaseQueries):
+    """Reads and writes of everything that decides about notifications."""
+
+    async def get_device_user_ids(self) -> set[int]:
+        return {*await self._ids("DISTINCT user_id", "FROM devices")}
+
+    async def get_recipient_settings(self, user_ids: Iterable[int]) -> dict[int, RecipientSettings]:
+        wanted = list(user_ids)
+        return await self._database.read(lambda c: _load_recipient_settings(c, wanted))
+
+    async def get_read_positions(
+        self, user_ids: Iterable[int], channel_id: int, message_id: int
+    ) -> dict[int, int]:
+        wanted = list(user_ids)
+
+        def read(connection: SqlConnection) -> dict[int, int]:
+            condition, parameter = connection.in_condition("user_id", wanted)
+            source = (
+                f"FROM read_states WHERE {condition} AND channel_id = ? AND last_message_id >= ?"
+            )
+            columns = ["user_id", "last_message_id"]
+            rows = connection.bulk(columns, source, (parameter, channel_id, message_id))
+            return {row[0]: row[1] for row in rows}
+
+        return await self._database.read(read)
+
+    async def list_decisions(self, user_id: int) -> list[Decision]:
+        found = await self._one(DECISIONS, "user_id = ?", user_id)
+        return [] if found is None else _decode_decisions(found.data)
+
+    async def scan_decisions(self, after: int, limit: int) -> list[tuple[int, list[Decision]]]:
+        def read(connection: SqlConnection) -> list[tuple[int, list[Decision]]]:
+            clause = "WHERE user_id > ? ORDER BY user_id LIMIT ?"
+            return [
+                (row.user_id, _decode_decisions(row.data))
+                for row in DECISIONS.few(connection, clause, (after, limit))
+            ]
+
+        return await self._database.read(read)
+
+    async def add_decisions(self, fresh: Mapping[int, Sequence[Decision]]) -> None:
+        def write(connection: SqlConnection) -> None:
+            condition, parameter = connection.in_condition("user_id", fresh)
+            rows = DECISIONS.few(connection, f"WHERE {condition}", (parameter,))
+            old = {row.user_id: _decode_decisions(row.data) for row in rows}
+            saved = [
+                StoredDecisions(
+                    user_id=user_id,
+                    data=_encode_decisions(merge_decisions(old.get(user_id, ()), new)),
+                )
+                for user_id, new in fresh.items()
+            ]
+            DECISIONS.save(connection, saved)
+
+        await self._database.write(write)
+
+
+def _load_recipient_settings(
+    connection: SqlConnection, user_ids: list[int]
+) -> dict[int, RecipientSettings]:
+    """Return the wishes of people who changed any setting or blocked somebody."""
+    condition, parameter = connection.in_condition("user_id", user_ids)
+    settings: dict[int, dict[int, NotificationSettings]] = {}
+    for each in NOTIFICATION_SETTINGS.many(connection, f"WHERE {condition}", (parameter,)):
+        settings.setdefault(each.user_id, {})[each.guild_id] = each
+    blocked: dict[int, set[int]] = {}
+    source = f"FROM relationships WHERE {condition} AND type = ?"
+    for user_id, other in connection.bulk(["user_id", "other_id"], source, (parameter, BLOCKED)):
+        blocked.setdefault(user_id, set()).add(other)
+    preferences: dict[int, bytes] = {}
+    shared: dict[int, _ClientSettings] = {}
+    clause = f"WHERE {condition} AND kind IN (?, ?)"
+    for each in SETTINGS.few(
+        connection, clause, (parameter, JSON_SETTINGS, PREFERENCES_SETTING_KIND)
+    ):
+        if each.kind == PREFERENCES_SETTING_KIND:
+            preferences[each.user_id] = each.data
+        else:
+            found = _decode_client_settings(each.data)
+            # Most people need no wishes of their own.
+            if found.status == "dnd" or not found.locale.startswith("en"):
+                shared[each.user_id] = found
+    return {
+        user_id: RecipientSettings(
+            settings=settings.get(user_id, {}),
+            blocked=frozenset(blocked.get(user_id, ())),
+            preferences=parse_preferences(preferences.get(user_id)),
+            do_not_disturb=shared.get(user_id, _DEFAULTS).status == "dnd",
+            locale=shared.get(user_id, _DEFAULTS).locale,
+        )
+        for user_id in settings.keys() | blocked.keys() | preferences.keys() | shared.keys()
+    }

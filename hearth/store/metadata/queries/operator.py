@@ -1,0 +1,102 @@
+"""Counts and lists for the operator, and the operator log, in SQL."""
+
+from hearth.core.operator.maintenance import StatisticsSample, StoredSettings
+from hearth.core.operator.models import Alert, OperatorLogEntry
+from hearth.core.operator.ports import AccountListRow, GuildListRow, OperatorListRow, ServerTotals
+from hearth.store.metadata.base import BaseQueries
+from hearth.store.metadata.queries.channels import IS_DELETED, is_hidden_sql
+from hearth.store.metadata.tables import Table
+
+OPERATOR_LOG = Table(OperatorLogEntry, "operator_log", ids=["id"])
+ALERTS = Table(Alert, "alerts", ["key"])
+
+_TOTALS = ", ".join(
+    f"(SELECT {what})"
+    for what in (
+        "count(*) FROM users WHERE bot = 0 AND imported_in IS NULL",
+        "count(*) FROM users WHERE bot = 1 AND imported_in IS NULL",
+        "count(*) FROM guilds",
+        f"count(*) FROM channels WHERE type NOT BETWEEN 10 AND 12 AND NOT {IS_DELETED}",
+        "count(*) FROM members",
+        "count(*) FROM invites",
+        "count(*) FROM bans",
+        "count(*) FROM attachments",
+        "coalesce(sum(size), 0) FROM attachments",
+    )
+)
+
+_FILES = "FROM channels c JOIN attachments a ON a.channel_id = c.id WHERE c.guild_id = g.id"
+
+FILE_BYTES = f"(SELECT coalesce(sum(a.size), 0) {_FILES})"
+"""The size of the files of the guild `g`."""
+
+GUILD_ROW_COLUMNS = [
+    "g.id",
+    "g.name",
+    "g.owner_id",
+    "(SELECT count(*) FROM members m WHERE m.guild_id = g.id)",
+    "(SELECT count(*) FROM channels c WHERE c.guild_id = g.id AND c.archived = 0"  # noqa: S608
+    f" AND c.type NOT BETWEEN 10 AND 12 AND NOT {is_hidden_sql('c.id')})",
+    f"(SELECT count(*) {_FILES})",
+    FILE_BYTES,
+]
+"""The columns of a `GuildListRow` for the guild `g`."""
+
+
+class OperatorQueries(BaseQueries):
+    """Reads for the operator."""
+
+    async def totals(self) -> ServerTotals:
+        row = await self._database.read(lambda c: c.one(f"SELECT {_TOTALS}"))
+        assert row is not None
+        return ServerTotals(*map(int, row))
+
+    async def accounts_after(self, after: int, limit: int, *, bots: bool) -> list[AccountListRow]:
+        columns = ["u.id", "u.username", "coalesce(a.disabled, 0)"]
+        source = (
+            "FROM users u LEFT JOIN accounts a ON a.user_id = u.id"
+            " WHERE u.id > ? AND u.bot = ? AND u.imported_in IS NULL ORDER BY u.id LIMIT ?"
+        )
+        rows = await self._database.read(
+            lambda c: c.bulk(columns, source, (after, int(bots), limit))
+        )
+        return [AccountListRow(id, name, bots, disabled) for id, name, disabled in rows]
+
+    async def guilds_after(self, after: int, limit: int) -> list[GuildListRow]:
+        source = "FROM guilds g WHERE g.id > ? ORDER BY g.id LIMIT ?"
+        rows = await self._database.read(
+            lambda c: c.bulk(GUILD_ROW_COLUMNS, source, (after, limit))
+        )
+        return [GuildListRow(*row) for row in rows]
+
+    async def operator_log(self, limit: int) -> list[OperatorLogEntry]:
+        return await self._many(OPERATOR_LOG, "ORDER BY id DESC LIMIT ?", limit)
+
+    async def operator_entry(self, id: int) -> OperatorLogEntry | None:
+        return await self._one(OPERATOR_LOG, "id = ?", id)
+
+    async def alerts(self) -> list[Alert]:
+        return await self._few(ALERTS, "ORDER BY key")
+
+    async def operators(self) -> list[OperatorListRow]:
+        columns = ["u.id", "u.username", "a.disabled", "m.verified_at_ms"]
+        source = (
+            "FROM accounts a JOIN users u ON u.id = a.user_id"
+            " LEFT JOIN mail_addresses m ON m.user_id = u.id WHERE a.operator = 1 ORDER BY u.id"
+        )
+        rows = await self._database.read(lambda c: c.bulk(columns, source))
+        return [OperatorListRow(id, name, state, at is not None) for id, name, state, at in rows]
+
+
+STORED_SETTINGS = Table(StoredSettings, "stored_settings")
+STATISTICS = Table(StatisticsSample, "figures", ["step_s", "slot"])
+
+
+class MaintenanceQueries(BaseQueries):
+    """Reads of the settings and figures."""
+
+    async def stored_settings(self) -> StoredSettings | None:
+        return await self._one(STORED_SETTINGS, "id = ?", 1)
+
+    async def statistics_samples(self) -> list[StatisticsSample]:
+        return await self._many(STATISTICS, "ORDER BY step_s, slot")

@@ -1,0 +1,18 @@
+"""Open polls in SQL."""
+
+from hearth.core.messages.polls.models import OpenPoll
+from hearth.store.metadata.base import BaseQueries
+from hearth.store.metadata.tables import Table
+
+OPEN_POLLS = Table(OpenPoll, "open_polls", ["message_id"], parents=[("channels", "channel_id")])
+
+
+class PollQueries(BaseQueries):
+    """Reads of open polls."""
+
+    async def open_polls(self, limit: int) -> list[OpenPoll]:
+        return await self._few(OPEN_POLLS, "ORDER BY ends_at_ms, message_id LIMIT ?", limit)
+
+    async def channels_with_open_polls(self, guild_id: int) -> list[int]:
+        source = "FROM open_polls JOIN channels ON channels.id = channel_id WHERE guild_id = ?"
+        return await self._ids("channel_id", source, guild_id)

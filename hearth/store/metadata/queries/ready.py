@@ -1,0 +1,171 @@
+"""Reads of everything that a log-in needs, in as few steps as possible.
+
+If thousands of people log in at once, each statement costs more than its rows, because its thread
+waits for the interpreter. One statement therefore reads for many people.
+"""
+
+from collections.abc import Iterable
+from functools import partial
+
+from msgspec.structs import replace
+
+from hearth.core.users.ready import ReadyData, TokenOwner
+from hearth.core.users.settings import UserState
+from hearth.store.metadata.base import BaseQueries
+from hearth.store.metadata.queries.accounts import ACCOUNTS
+from hearth.store.metadata.queries.dms import load_open_dms
+from hearth.store.metadata.queries.email import EMAIL_ADDRESSES
+from hearth.store.metadata.queries.relationships import load_presence_watchers, load_user_states
+from hearth.store.metadata.queries.sanctions import suspended_condition
+from hearth.store.sql.database import MAX_BATCH_KEYS, SqlConnection
+
+_GUILDS, _DMS, _ACCOUNT, _FACTOR, _ADDRESS, _RELATIONSHIPS, _OTHERS = range(7)
+
+_LISTS = {_GUILDS: ("guild_id", "members"), _DMS: ("channel_id", "recipients")}
+_ROWS = {
+    _ACCOUNT: ["accounts"],
+    _FACTOR: ["second_factors"],
+    _ADDRESS: ["mail_addresses"],
+    _RELATIONSHIPS: ["relationships"],
+    _OTHERS: [
+        "notes",
+        "settings",
+        "notification_settings",
+        "read_states",
+        "pin_acks",
+        "dismissed_mentions",
+    ],
+}
+
+# The names of tables and columns come from this code. `{user}` and `{u}` are conditions.
+_LIST_QUERIES = {
+    kind: f"SELECT user_id, {kind} AS kind, {column} AS id FROM {table} WHERE {{user}}"  # noqa: S608
+    for kind, (column, table) in _LISTS.items()
+}
+
+
+def _exists_query(kind: int, tables: list[str]) -> str:
+    """Return a statement with one row of this kind for each user who is in one of the tables."""
+    found = (f"EXISTS (SELECT 1 FROM {table} t WHERE t.user_id = u.id)" for table in tables)  # noqa: S608
+    return f"SELECT u.id, {kind}, 0 FROM users u WHERE {{u}} AND ({' OR '.join(found)})"  # noqa: S608
+
+
+_PROBE_QUERIES = [
+    *_LIST_QUERIES.values(),
+    *(_exists_query(kind, tables) for kind, tables in _ROWS.items()),
+]
+_AUDIENCE_QUERIES = [
+    _LIST_QUERIES[_GUILDS],
+    _exists_query(_RELATIONSHIPS, ["relationships", "recipients"]),
+]
+
+_TOKEN_OWNERS = (
+    "FROM tokens t LEFT JOIN applications a ON a.bot_id = t.user_id"
+    " LEFT JOIN second_factors f ON f.user_id = t.user_id WHERE t.hash IN ({})"
+    f" AND NOT {suspended_condition('t.user_id')}"
+)
+
+IdsByKind = dict[int, list[int]]
+"""The kinds of rows that a user has, each with its IDs in order."""
+
+
+def _load_token_owners(connection: SqlConnection, hashes: list[bytes]) -> dict[bytes, TokenOwner]:
+    # Statements have only three sizes, because each one is cached.
+    size = next(each for each in (1, 8, MAX_BATCH_KEYS) if each >= len(hashes))
+    columns = [connection.to_hex("t.hash"), "t.user_id", "f.user_id", "a.flags"]
+    source = _TOKEN_OWNERS.format(",".join("?" * size))
+    rows = connection.bulk(columns, source, hashes + hashes[:1] * (size - len(hashes)))
+    return {
+        bytes.fromhex(hash): TokenOwner(user_id, factor is not None, flags or 0)
+        for hash, user_id, factor, flags in rows
+    }
+
+
+def _probe_tables(
+    parts: list[str], connection: SqlConnection, user_ids: list[int]
+) -> dict[int, IdsByKind]:
+    """Return what the statements in `parts` find about these users."""
+    user, ids = connection.in_condition("user_id", user_ids)
+    union = " UNION ALL ".join(parts).format(user=user, u=connection.in_condition("u.id", ())[0])
+    source = f"FROM ({union}) AS found ORDER BY id"
+    found: dict[int, IdsByKind] = {}
+    for user_id, kind, id in connection.bulk(["user_id", "kind", "id"], source, [ids] * len(parts)):
+        found.setdefault(user_id, {}).setdefault(kind, []).append(id)
+    return found
+
+
+_probe_all = partial(_probe_tables, _PROBE_QUERIES)
+
+ReadyRequest = tuple[int, frozenset[int]]
+"""A user, and the kinds of rows to read."""
+
+
+def _load_details(
+    connection: SqlConnection, requested: list[ReadyRequest]
+) -> dict[ReadyRequest, ReadyData]:
+    """Return everything but the lists of IDs."""
+
+    def having(*some: int) -> list[int]:
+        return [user_id for user_id, kinds in requested if not kinds.isdisjoint(some)]
+
+    private = load_open_dms(connection, having(_DMS))
+    accounts = ACCOUNTS.group_by(connection, "user_id", having(_ACCOUNT))
+    addresses = EMAIL_ADDRESSES.group_by(connection, "user_id", having(_ADDRESS))
+    states = load_user_states(connection, having(_RELATIONSHIPS, _OTHERS), archived=False)
+    watching = load_presence_watchers(connection, having(_RELATIONSHIPS, _DMS))
+    return {
+        (i, kinds): ReadyData(
+            guild_ids=[],
+            private=private.get(i, []),
+            account=next(iter(accounts[i]), None),
+            mfa=_FACTOR in kinds,
+            address=next(iter(addresses[i]), None),
+            personal=states.get(i, UserState()),
+            watchers=watching.get(i, []),
+        )
+        for i, kinds in requested
+    }
+
+
+class ReadyQueries(BaseQueries):
+    """Reads for log-ins."""
+
+    async def token_owner(self, hash: bytes) -> TokenOwner | None:
+        return await self._database.read_batched(_load_token_owners, hash)
+
+    async def ready_data(self, user_id: int, *, bot: bool = False) -> ReadyData:
+        # Most tables have nothing about most users. The first statement tells which ones do.
+        found = await self._database.read_batched(_probe_all, user_id) or {}
+        guild_ids = found.get(_GUILDS, [])
+        if found.keys() <= {_GUILDS}:
+            return ReadyData(guild_ids=guild_ids)
+        kinds = frozenset(found) - ({_DMS} if bot else set[int]())
+        clause = await self._database.read_batched(_load_details, (user_id, kinds), consistent=True)
+        assert clause is not None
+        return replace(clause, guild_ids=guild_ids, private_ids=found.get(_DMS, []))
+
+    async def memberships(self, user_ids: Iterable[int], *, private: bool) -> list[tuple[int, int]]:
+        requested, (column, table) = list(user_ids), _LISTS[_DMS if private else _GUILDS]
+
+        def read(connection: SqlConnection) -> list[tuple[int, int]]:
+            condition, ids = connection.in_condition("user_id", requested)
+            rows = connection.bulk(["user_id", column], f"FROM {table} WHERE {condition}", [ids])
+            return [(user_id, key) for user_id, key in rows]
+
+        return await self._database.read(read)
+
+    async def presence_audiences(
+        self, user_ids: Iterable[int]
+    ) -> dict[int, tuple[list[int], list[int]]]:
+        requested = list(user_ids)
+
+        def read(connection: SqlConnection) -> dict[int, tuple[list[int], list[int]]]:
+            found = {i: IdsByKind() for i in requested} | _probe_tables(
+                _AUDIENCE_QUERIES, connection, requested
+            )
+            watching = load_presence_watchers(
+                connection, [i for i, kinds in found.items() if _RELATIONSHIPS in kinds]
+            )
+            return {i: (kinds.get(_GUILDS, []), watching.get(i, [])) for i, kinds in found.items()}
+
+        return await self._database.read(read)

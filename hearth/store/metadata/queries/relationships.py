@@ -1,0 +1,148 @@
+"""Relationships, notes and settings in SQL."""
+
+from collections.abc import Iterable
+
+from hearth.core.users.relationships import Relationship, RelationshipType, UserNote
+from hearth.core.users.settings import (
+    DismissedMention,
+    NotificationSettings,
+    PinAck,
+    UserSetting,
+    UserState,
+)
+from hearth.store.metadata.base import BaseQueries
+from hearth.store.metadata.queries.read_states import READ_STATES
+from hearth.store.metadata.tables import Stored, Table
+from hearth.store.sql.database import SqlConnection
+
+RELATIONSHIPS = Table(Relationship, "relationships", ["user_id", "other_id"])
+NOTES = Table(UserNote, "notes", ["user_id", "other_id"])
+SETTINGS = Table(UserSetting, "settings", ["user_id", "kind"])
+NOTIFICATION_SETTINGS = Table(
+    NotificationSettings, "notification_settings", ["user_id", "guild_id"]
+)
+PIN_ACKS = Table(
+    PinAck,
+    "pin_acks",
+    ["user_id", "channel_id"],
+    parents=[("users", "user_id"), ("channels", "channel_id")],
+)
+DISMISSED_MENTIONS = Table(DismissedMention, "dismissed_mentions", ["user_id", "message_id"])
+
+FRIEND, BLOCKED = int(RelationshipType.FRIEND), int(RelationshipType.BLOCKED)
+
+
+def load_presence_watchers(connection: SqlConnection, user_ids: list[int]) -> dict[int, list[int]]:
+    """Return the users who see each user's presence outside guilds."""
+    if not user_ids:
+        return {}
+    requested, ids = connection.in_condition("me.user_id", user_ids)
+    source = (
+        "FROM (SELECT me.user_id AS seen, other_id AS id FROM relationships me"  # noqa: S608
+        f" WHERE {requested} AND type = ? UNION SELECT me.user_id, p.user_id FROM recipients me"
+        " JOIN channels c ON c.id = me.channel_id AND c.pair IS NOT NULL"
+        " JOIN recipients p ON p.channel_id = me.channel_id AND p.user_id <> me.user_id"
+        f" WHERE {requested} AND me.open = 1 AND p.open = 1"
+        " AND NOT EXISTS (SELECT 1 FROM relationships b WHERE b.type = ?"
+        " AND (b.user_id = me.user_id AND b.other_id = p.user_id"
+        " OR b.user_id = p.user_id AND b.other_id = me.user_id))) AS others ORDER BY id"
+    )
+    found: dict[int, list[int]] = {}
+    for seen, id in connection.bulk(["seen", "id"], source, (ids, FRIEND, ids, BLOCKED)):
+        found.setdefault(seen, []).append(id)
+    return found
+
+
+# This form uses the small index channels_unarchived, and reads no row of an archived thread.
+_ACTIVE = "AND EXISTS (SELECT 1 FROM channels WHERE id + 0 = +channel_id AND archived = 0)"
+
+
+def load_user_states(
+    connection: SqlConnection, user_ids: list[int], *, archived: bool = True
+) -> dict[int, UserState]:
+    """Return everything stored about each user's view of others and of notifications.
+
+    Without `archived`, the read states of archived threads are left out.
+    """
+
+    def rows(table: Table[Stored], condition: str = "") -> dict[int, list[Stored]]:
+        # Each of these tables begins with the columns of its key.
+        return table.group_by(connection, "user_id", user_ids, f"{condition} ORDER BY 1, 2")
+
+    relationships, notes, settings = rows(RELATIONSHIPS), rows(NOTES), rows(SETTINGS)
+    notification_settings, pins, dismissed = (
+        rows(NOTIFICATION_SETTINGS),
+        rows(PIN_ACKS),
+        rows(DISMISSED_MENTIONS),
+    )
+    read = rows(READ_STATES, "" if archived else _ACTIVE)
+    return {
+        i: UserState(
+            relationships=relationships[i],
+            notes=notes[i],
+            settings=settings[i],
+            notification_settings=notification_settings[i],
+            read_states=read[i],
+            pin_acks=pins[i],
+            dismissed_mentions=dismissed[i],
+        )
+        for i in user_ids
+    }
+
+
+class RelationshipQueries(BaseQueries):
+    """Reads of relationships, notes and settings."""
+
+    async def relationships(self, user_id: int) -> list[Relationship]:
+        return await self._many(RELATIONSHIPS, "WHERE user_id = ? ORDER BY other_id", user_id)
+
+    async def relationship(self, user_id: int, other_id: int) -> Relationship | None:
+        return await self._one(RELATIONSHIPS, "user_id = ? AND other_id = ?", user_id, other_id)
+
+    async def has_mutual_friend(self, user_id: int, other_id: int) -> bool:
+        statement = (
+            "SELECT 1 FROM relationships a JOIN relationships b"
+            " ON b.user_id = ? AND b.other_id = a.other_id AND b.type = ?"
+            " WHERE a.user_id = ? AND a.type = ? LIMIT 1"
+        )
+        return await self._value(statement, other_id, FRIEND, user_id, FRIEND) is not None
+
+    async def presence_watchers(self, user_id: int) -> list[int]:
+        return await self._database.read_batched(load_presence_watchers, user_id) or []
+
+    async def notes(self, user_id: int) -> list[UserNote]:
+        return await self._many(NOTES, "WHERE user_id = ? ORDER BY other_id", user_id)
+
+    async def setting(self, user_id: int, kind: int) -> bytes | None:
+        found = await self._one(SETTINGS, "user_id = ? AND kind = ?", user_id, kind)
+        return None if found is None else found.data
+
+    async def notification_settings(self, user_id: int) -> list[NotificationSettings]:
+        clause = "WHERE user_id = ? ORDER BY guild_id"
+        return await self._many(NOTIFICATION_SETTINGS, clause, user_id)
+
+    async def settings_with_overrides(
+        self, user_id: int, guild_id: int, channel_id: int | None, limit: int
+    ) -> list[NotificationSettings]:
+        # `overrides` is JSON text.
+        pattern = "%:%" if channel_id is None else f'%"channel_id":{channel_id},%'
+        clause = (
+            "WHERE (user_id, guild_id) > (?, ?) AND overrides LIKE ?"
+            " ORDER BY user_id, guild_id LIMIT ?"
+        )
+        return await self._many(NOTIFICATION_SETTINGS, clause, user_id, guild_id, pattern, limit)
+
+    async def existing_channels(self, channel_ids: Iterable[int]) -> set[int]:
+        requested = list(channel_ids)
+
+        def read(connection: SqlConnection) -> set[int]:
+            condition, parameter = connection.in_condition("id", requested)
+            rows = connection.bulk(["id"], f"FROM channels WHERE {condition}", (parameter,))
+            return {row[0] for row in rows}
+
+        return await self._database.read(read)
+
+    async def user_state(self, user_id: int) -> UserState:
+        return await self._database.read(
+            lambda c: load_user_states(c, [user_id])[user_id], consistent=True
+        )

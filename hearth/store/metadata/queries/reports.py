@@ -1,0 +1,88 @@
+"""Reports and appeals in SQL."""
+
+from hearth.core.guilds.bans import Ban
+from hearth.core.moderation.reports.models import Appeal, Report
+from hearth.core.moderation.reports.visibility import ReportSubject
+from hearth.store.metadata.base import BaseQueries
+from hearth.store.metadata.queries.bans import BANS
+from hearth.store.metadata.tables import Table
+from hearth.store.sql.database import SqlConnection
+
+REPORTS = Table(Report, "reports", ids=["id"])
+APPEALS = Table(Appeal, "appeals", ids=["id"])
+
+_DECIDED, _OPEN = "decided_at_ms IS NOT NULL", "decided_at_ms IS NULL"
+_BANNED = (
+    "EXISTS (SELECT 1 FROM bans b WHERE b.guild_id = appeals.guild_id"
+    " AND b.user_id = appeals.user_id AND b.id = appeals.ban_id)"
+)
+_PAGE = "id < ? ORDER BY id DESC LIMIT ?"
+
+
+def _guild_condition(guild_id: int | None) -> tuple[str, list[int]]:
+    return ("guild_id IS NULL", []) if guild_id is None else ("guild_id = ?", [guild_id])
+
+
+class ReportQueries(BaseQueries):
+    """Reads of reports and appeals."""
+
+    async def get_report(self, report_id: int) -> Report | None:
+        return await self._one(REPORTS, "id = ?", report_id)
+
+    async def list_reports(
+        self, guild_id: int | None, limit: int, before: int, decided: bool
+    ) -> list[Report]:
+        condition, values = _guild_condition(guild_id)
+        clause = f"WHERE {condition} AND {_DECIDED if decided else _OPEN} AND {_PAGE}"
+        return await self._few(REPORTS, clause, *values, before, limit)
+
+    async def list_all_reports(
+        self, exclude_user_id: int, limit: int, before: int, decided: bool
+    ) -> list[Report]:
+        clause = (
+            f"WHERE coalesce(user_id, -1) <> ? AND {_DECIDED if decided else _OPEN} AND {_PAGE}"
+        )
+        return await self._few(REPORTS, clause, exclude_user_id, before, limit)
+
+    async def list_reports_by_user(self, reporter_id: int) -> list[Report]:
+        return await self._few(REPORTS, "WHERE reporter_id = ? ORDER BY id DESC", reporter_id)
+
+    async def list_open_reports(self, guild_id: int | None, message_id: int) -> list[Report]:
+        condition, values = _guild_condition(guild_id)
+        clause = f"WHERE {condition} AND message_id = ? AND {_OPEN} ORDER BY id DESC"
+        return await self._few(REPORTS, clause, *values, message_id)
+
+    async def get_report_subjects(self, guild_id: int) -> set[ReportSubject]:
+        source = f"FROM reports WHERE guild_id = ? AND user_id IS NOT NULL AND {_OPEN}"
+        columns = ["user_id", "coalesce(parent_id, channel_id)", "private_thread"]
+        rows = await self._database.read(lambda sql: [*sql.bulk(columns, source, (guild_id,))])
+        return {ReportSubject(row[0], row[1], bool(row[2])) for row in rows}
+
+    async def get_appeal(self, appeal_id: int) -> Appeal | None:
+        return await self._one(APPEALS, "id = ?", appeal_id)
+
+    async def list_appeals(
+        self, guild_id: int | None, limit: int, before: int, decided: bool
+    ) -> list[Appeal]:
+        state = _DECIDED if decided else f"{_OPEN} AND {_BANNED}"
+        if guild_id is None:
+            return await self._few(APPEALS, f"WHERE {state} AND {_PAGE}", before, limit)
+        clause = f"WHERE guild_id = ? AND {state} AND {_PAGE}"
+        return await self._few(APPEALS, clause, guild_id, before, limit)
+
+    async def list_appeals_by_user(self, user_id: int) -> list[Appeal]:
+        return await self._few(APPEALS, "WHERE user_id = ? ORDER BY id DESC", user_id)
+
+    async def list_user_bans(self, user_id: int) -> list[Ban]:
+        return await self._few(BANS, "WHERE user_id = ? ORDER BY id DESC", user_id)
+
+    async def list_reports_decided_before(self, wall_ms: int, limit: int) -> list[Report]:
+        return await self._few(REPORTS, "WHERE decided_at_ms < ? LIMIT ?", wall_ms, limit)
+
+    async def get_guild_names(self, guild_ids: list[int]) -> dict[int, str]:
+        def read(connection: SqlConnection) -> dict[int, str]:
+            condition, parameter = connection.in_condition("id", guild_ids)
+            rows = connection.bulk(["id", "name"], f"FROM guilds WHERE {condition}", (parameter,))
+            return {row[0]: row[1] for row in rows}
+
+        return await self._database.read(read) if guild_ids else {}

@@ -1,0 +1,42 @@
+"""Former members and suspended accounts in SQL."""
+
+from collections.abc import Iterable
+
+from hearth.core.guilds.invites import Invite
+from hearth.core.guilds.members import Departure
+from hearth.core.users.auth.models import SUSPENDED
+from hearth.store.metadata.base import BaseQueries
+from hearth.store.metadata.queries.invites import INVITES
+from hearth.store.metadata.tables import Table
+from hearth.store.sql.database import SqlConnection
+
+DEPARTURES = Table(Departure, "departures", ["guild_id", "user_id"])
+
+
+def suspended_condition(column: str) -> str:
+    """Return the condition that the user in `column` is suspended, or a bot whose owner is."""
+    return (
+        f"EXISTS (SELECT 1 FROM accounts s WHERE s.disabled = {SUSPENDED} AND s.user_id IN"  # noqa: S608
+        f" ({column}, (SELECT o.owner_id FROM applications o WHERE o.bot_id = {column})))"
+    )
+
+
+class SanctionQueries(BaseQueries):
+    """Reads of sanctions."""
+
+    async def list_departures(self, guild_id: int, user_ids: Iterable[int]) -> list[Departure]:
+        wanted = list(user_ids)
+
+        def read(connection: SqlConnection) -> list[Departure]:
+            condition, ids = connection.in_condition("user_id", wanted)
+            rest = f"WHERE guild_id = ? AND {condition} ORDER BY user_id"
+            return DEPARTURES.many(connection, rest, (guild_id, ids))
+
+        return await self._database.read(read)
+
+    async def is_suspended(self, user_id: int) -> bool:
+        statement = f"SELECT 1 FROM users u WHERE u.id = ? AND {suspended_condition('u.id')}"  # noqa: S608
+        return await self._value(statement, user_id) is not None
+
+    async def list_invites_by_user(self, user_id: int) -> list[Invite]:
+        return await self._many(INVITES, "WHERE inviter_id = ? ORDER BY code", user_id)

@@ -1,0 +1,22 @@
+"""Saved messages and reminders in SQL."""
+
+from hearth.core.messages.saved.models import SavedMessage
+from hearth.store.metadata.base import BaseQueries
+from hearth.store.metadata.tables import Table
+
+SAVED_MESSAGES = Table(SavedMessage, "saved_messages", ["user_id", "message_id"])
+
+
+class SavedMessageQueries(BaseQueries):
+    """Reads of saved messages."""
+
+    async def saved_messages(self, user_id: int) -> list[SavedMessage]:
+        clause = "WHERE user_id = ? ORDER BY saved_at_ms DESC, message_id DESC"
+        return await self._many(SAVED_MESSAGES, clause, user_id)
+
+    async def due_reminders(self, wall_ms: int, limit: int) -> list[SavedMessage]:
+        clause = "WHERE told = 0 AND due_at_ms <= ? ORDER BY due_at_ms LIMIT ?"
+        return await self._few(SAVED_MESSAGES, clause, wall_ms, limit)
+
+    async def unpushed_reminders(self) -> set[int]:
+        return {*await self._ids("user_id", "FROM saved_messages WHERE pushed = 0")}

@@ -1,0 +1,61 @@
+"""Scheduled events and their attendees in SQL."""
+
+from hearth.core.community.scheduled_events.models import ACTIVE, Attendance, ScheduledEvent
+from hearth.store.metadata.base import BaseQueries
+from hearth.store.metadata.tables import Table
+
+SCHEDULED_EVENTS = Table(ScheduledEvent, "scheduled_events", ids=["id"])
+ATTENDANCES = Table(Attendance, "attendances", ["event_id", "user_id", "occurrence_id"])
+
+_ATTENDING = (
+    "WHERE event_id = ? AND attends = 1 AND (occurrence_id = ? OR occurrence_id = 0 AND NOT EXISTS"
+    " (SELECT 1 FROM attendances own WHERE own.event_id = attendances.event_id"
+    " AND own.occurrence_id = ? AND own.user_id = attendances.user_id))"
+)
+"""Selects those who said yes to an occurrence, or to its series and nothing to the occurrence."""
+
+
+class ScheduledEventQueries(BaseQueries):
+    """Reads of scheduled events."""
+
+    async def scheduled_event(self, event_id: int) -> ScheduledEvent | None:
+        return await self._one(SCHEDULED_EVENTS, "id = ?", event_id)
+
+    async def due_events(self, wall_ms: int) -> list[ScheduledEvent]:
+        return await self._few(SCHEDULED_EVENTS, "WHERE due_ms <= ? ORDER BY due_ms", wall_ms)
+
+    async def attendees(
+        self,
+        event_id: int,
+        occurrence_id: int,
+        limit: int,
+        *,
+        before: int | None = None,
+        after: int | None = None,
+    ) -> list[Attendance]:
+        comparison = "> ? ORDER BY user_id" if before is None else "< ? ORDER BY user_id DESC"
+        boundary = after or 0 if before is None else before
+        clause = f"{_ATTENDING} AND user_id {comparison} LIMIT ?"
+        found = await self._few(
+            ATTENDANCES, clause, event_id, occurrence_id, occurrence_id, boundary, limit
+        )
+        return found if before is None else found[::-1]
+
+    async def attendee_count(self, event_id: int, occurrence_id: int) -> int:
+        statement = f"SELECT count(*) FROM attendances {_ATTENDING}"  # noqa: S608
+        return await self._value(statement, event_id, occurrence_id, occurrence_id) or 0
+
+    async def attendee_counts(self, guild_id: int) -> dict[int, int]:
+        statement = (
+            "SELECT e.id, count(*) FROM scheduled_events e JOIN attendances a ON a.event_id = e.id"
+            " WHERE e.guild_id = ? AND e.status <= ? AND a.occurrence_id = 0 GROUP BY e.id"
+        )
+        rows = await self._database.read(lambda c: c.all(statement, (guild_id, ACTIVE)))
+        return {row[0]: row[1] for row in rows}
+
+    async def member_attendances(self, guild_id: int, user_id: int) -> list[Attendance]:
+        clause = "WHERE guild_id = ? AND user_id = ? ORDER BY event_id, occurrence_id"
+        return await self._few(ATTENDANCES, clause, guild_id, user_id)
+
+    async def occurrence_attendances(self, event_id: int) -> list[Attendance]:
+        return await self._many(ATTENDANCES, "WHERE event_id = ? AND occurrence_id > 0", event_id)

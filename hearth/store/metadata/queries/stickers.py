@@ -1,0 +1,14 @@
+"""Stickers in SQL."""
+
+from hearth.core.messages.expressions.stickers import Sticker
+from hearth.store.metadata.base import BaseQueries
+from hearth.store.metadata.tables import Table
+
+STICKERS = Table(Sticker, "stickers", ids=["id"])
+
+
+class StickerQueries(BaseQueries):
+    """Reads of stickers."""
+
+    async def sticker(self, sticker_id: int) -> Sticker | None:
+        return await self._one(STICKERS, "id = ?", sticker_id)

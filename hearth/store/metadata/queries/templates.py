@@ -1,0 +1,17 @@
+"""Templates of guilds in SQL."""
+
+from hearth.core.community.templates import Template
+from hearth.store.metadata.base import BaseQueries
+from hearth.store.metadata.tables import Table
+
+TEMPLATES = Table(Template, "templates", ["code"])
+
+
+class TemplateQueries(BaseQueries):
+    """Reads of templates."""
+
+    async def template(self, code: str) -> Template | None:
+        return await self._one(TEMPLATES, "code = ?", code)
+
+    async def guild_template(self, guild_id: int) -> Template | None:
+        return await self._one(TEMPLATES, "guild_id = ?", guild_id)

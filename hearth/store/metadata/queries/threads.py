@@ -1,0 +1,182 @@
+"""Threads in SQL: rows of `channels`, with their members and counters."""
+
+from collections.abc import Iterable, Sequence
+
+from hearth.core.guilds.channels import Channel
+from hearth.core.ids import EPOCH_MS
+from hearth.core.text.words import PHRASE_BREAK, fold, search_terms
+from hearth.core.threads.models import PINNED, Thread, ThreadCount, ThreadFilter, ThreadMember
+from hearth.store.metadata.base import BaseQueries
+from hearth.store.metadata.name_search import name_condition
+from hearth.store.metadata.queries.channels import CHANNELS, IS_DELETED, IS_THREAD, is_hidden_sql
+from hearth.store.metadata.tables import Table
+from hearth.store.sql.database import SqlConnection, Value
+
+THREAD_MEMBERS = Table(ThreadMember, "thread_members", ["thread_id", "user_id"])
+THREAD_COUNTS = Table(
+    ThreadCount, "thread_counts", ["thread_id"], parents=[("channels", "thread_id")]
+)
+
+_JOINED = "EXISTS (SELECT 1 FROM thread_members WHERE thread_id = channels.id AND user_id = ?)"
+_LAST_ID = "coalesce((SELECT last_id FROM thread_counts WHERE thread_id = channels.id), 0)"
+# `>> 22` and `<< 22` convert between IDs and milliseconds (core/ids.py).
+_ORDERS = {
+    "archive_time": "archive_changed_ms",
+    "creation_time": "created_at_ms",
+    "last_message_time": f"coalesce(nullif({_LAST_ID}, 0), (created_at_ms - {EPOCH_MS}) << 22)",
+}
+
+
+def assemble_threads(connection: SqlConnection, channels: Sequence[Channel]) -> list[Thread]:
+    """Return stored threads with their members and counters, in the given order."""
+    if not channels:
+        return []
+    condition, ids = connection.in_condition("thread_id", [row.id for row in channels])
+    found = THREAD_COUNTS.many(connection, f"WHERE {condition}", (ids,))
+    counts = {row.thread_id: row for row in found}
+    threads = {
+        row.id: Thread(row, {}, counts.get(row.id) or ThreadCount(thread_id=row.id))
+        for row in channels
+    }
+    for member in THREAD_MEMBERS.many(connection, f"WHERE {condition}", (ids,)):
+        threads[member.thread_id].members[member.user_id] = member
+    return list(threads.values())
+
+
+def _filter_sql(connection: SqlConnection, criteria: ThreadFilter) -> tuple[str, list[Value]]:
+    """Return the condition for a filter, and its parameters."""
+    conditions: list[str] = [IS_THREAD, f"NOT {IS_DELETED}"]
+    parameters: list[Value] = []
+    if criteria.private is not None:
+        conditions.append("type = 12" if criteria.private else "type <> 12")
+    given: list[tuple[str, Value]] = [
+        ("parent_id = ?", criteria.parent_id),
+        (f"(type <> 12 OR {_JOINED})", criteria.member_id),
+        (f"(type <> 12 OR {_JOINED})", criteria.sponsor_id),
+        ("archived = ?", None if criteria.archived is None else int(criteria.archived)),
+        ("archive_changed_ms < ?", criteria.archived_before_ms),
+        ("id < ?", criteria.before),
+        ("id > ?", criteria.after),
+    ]
+    for condition, value in given:
+        if value is not None:
+            conditions.append(condition)
+            parameters.append(value)
+    if criteria.tags:
+        has = "replace(replace(applied_tags, '[', ','), ']', ',') LIKE ?"
+        joined = (" AND " if criteria.all_tags else " OR ").join([has] * len(criteria.tags))
+        conditions.append(f"({joined})")
+        parameters += [f"%,{tag_id},%" for tag_id in criteria.tags]
+    where = f"WHERE {' AND '.join(conditions)}"
+    named, values = name_condition(
+        connection, search_terms(criteria.name), "name_words", id="id",
+        source=f"FROM channels {where}", parameters=parameters, key=_strip_separators,
+    )  # fmt: skip
+    return f"{where} AND {named}", [*parameters, *values]
+
+
+def _strip_separators(name_words: str) -> str:
+    """Return folded words without their separators, which earlier versions placed differently."""
+    return fold(name_words).replace(" ", "").replace("'", "").replace(PHRASE_BREAK, "")
+
+
+class ThreadQueries(BaseQueries):
+    """Reads of threads."""
+
+    async def threads(
+        self, guild_id: int, thread_ids: Iterable[int], *, deleted: bool = False
+    ) -> list[Thread]:
+        requested = list(thread_ids)
+        not_deleted = "" if deleted else f" AND NOT {IS_DELETED}"
+
+        def read(connection: SqlConnection) -> list[Thread]:
+            condition, ids = connection.in_condition("id", requested)
+            # The plus keeps SQLite from walking through all channels of the guild.
+            clause = f"WHERE {condition} AND +guild_id = ? AND {IS_THREAD}{not_deleted} ORDER BY id"
+            return assemble_threads(connection, CHANNELS.many(connection, clause, (ids, guild_id)))
+
+        return await self._database.read(read, consistent=True)
+
+    async def find_threads(
+        self, criteria: ThreadFilter, limit: int, offset: int = 0
+    ) -> list[Thread]:
+        direction = "ASC" if criteria.ascending else "DESC"
+        columns = [_ORDERS[criteria.sort_by], "id"] if criteria.sort_by != "id" else ["id"]
+        order = [f"flags & {PINNED} DESC"] if criteria.pinned_first else []
+        order += [f"{row} {direction}" for row in columns]
+        clause = f"ORDER BY {', '.join(order)} LIMIT ? OFFSET ?"
+
+        def read(connection: SqlConnection) -> list[Thread]:
+            where, parameters = _filter_sql(connection, criteria)
+            rows = CHANNELS.few(connection, f"{where} {clause}", (*parameters, limit, offset))
+            return assemble_threads(connection, rows)
+
+        return await self._database.read(read, consistent=True)
+
+    async def count_threads(self, criteria: ThreadFilter) -> int:
+        def read(connection: SqlConnection) -> int:
+            where, parameters = _filter_sql(connection, criteria)
+            return connection.all(f"SELECT count(*) FROM channels {where}", parameters)[0][0]  # noqa: S608
+
+        return await self._database.read(read)
+
+    async def thread_ids(
+        self, guild_id: int, parent_id: int | None = None, *, sent_after: int | None = None
+    ) -> list[int]:
+        source, parameters = f"FROM channels WHERE guild_id = ? AND {IS_THREAD}", [guild_id]
+        for condition, value in (("parent_id = ?", parent_id), (f"{_LAST_ID} > ?", sent_after)):
+            if value is not None:
+                source += f" AND {condition}"
+                parameters.append(value)
+        return await self._ids("id", f"{source} ORDER BY id", *parameters)
+
+    async def archived_thread_ids(
+        self, parent_ids: Iterable[int], moderated_ids: Iterable[int], user_id: int
+    ) -> list[int]:
+        parents, moderated = list(parent_ids), list(moderated_ids)
+
+        def read(connection: SqlConnection) -> list[int]:
+            below, parent_parameter = connection.in_condition("parent_id", parents)
+            is_moderated, moderated_parameter = connection.in_condition("+parent_id", moderated)
+            source = (
+                f"FROM channels WHERE {below} AND archived = 1 AND NOT {IS_DELETED}"
+                f" AND (type <> 12 OR {is_moderated} OR {_JOINED})"
+            )
+            parameters = (parent_parameter, moderated_parameter, user_id)
+            return [row[0] for row in connection.bulk(["id"], source, parameters)]
+
+        return await self._database.read(read)
+
+    async def thread_counts(self, channel_ids: Iterable[int]) -> list[ThreadCount]:
+        requested = list(channel_ids)
+
+        def read(connection: SqlConnection) -> list[ThreadCount]:
+            condition, ids = connection.in_condition("thread_id", requested)
+            return THREAD_COUNTS.many(connection, f"WHERE {condition}", (ids,))
+
+        return await self._database.read(read)
+
+    async def thread_memberships(self, user_id: int) -> list[ThreadMember]:
+        return await self._many(THREAD_MEMBERS, "WHERE user_id = ? ORDER BY thread_id", user_id)
+
+    async def threads_joined_by(
+        self, guild_id: int, user_ids: Iterable[int]
+    ) -> list[tuple[int, int]]:
+        requested = list(user_ids)
+
+        def read(connection: SqlConnection) -> list[tuple[int, int]]:
+            condition, ids = connection.in_condition("user_id", requested)
+            clause = f"WHERE {condition} AND guild_id = ? ORDER BY user_id, thread_id"
+            found = THREAD_MEMBERS.many(connection, clause, (ids, guild_id))
+            return [(row.thread_id, row.user_id) for row in found]
+
+        return await self._database.read(read)
+
+    async def guilds_with_idle_threads(self, wall_ms: int) -> list[int]:
+        limit = "CAST(? AS BIGINT) - auto_archive_duration * 60000"
+        source = (
+            f"FROM channels WHERE archived = 0 AND {IS_THREAD} AND flags & {PINNED} = 0"
+            f" AND archive_changed_ms <= {limit} AND ({_LAST_ID} >> 22) + {EPOCH_MS} <= {limit}"
+            f" AND NOT {is_hidden_sql('channels.id')} GROUP BY guild_id ORDER BY guild_id"
+        )
+        return await self._ids("guild_id", source, wall_ms, wall_ms)

@@ -1,0 +1,144 @@
+"""Actions of moderators, and what is kept for them, in SQL."""
+
+from collections.abc import Iterable
+
+from hearth.core.guilds.channels import Channel
+from hearth.core.ids import MAX_ID
+from hearth.core.moderation.undo.models import (
+    DeletedChannel,
+    ModeratorAction,
+    RetainedBlob,
+    RetainedMember,
+    RetainedMessage,
+)
+from hearth.core.webhooks.models import Webhook
+from hearth.store.metadata.base import BaseQueries
+from hearth.store.metadata.queries.channels import CHANNELS, is_hidden_sql
+from hearth.store.metadata.queries.webhooks import WEBHOOKS
+from hearth.store.metadata.tables import Table
+from hearth.store.sql.database import SqlConnection, Value
+
+ACTIONS = Table(ModeratorAction, "moderator_actions", ids=["id"])
+DELETED_CHANNELS = Table(DeletedChannel, "deleted_channels", ["channel_id"])
+RETAINED_MEMBERS = Table(
+    RetainedMember, "kept_members", ["action_id", "user_id"], delete_by=["guild_id", "user_id"]
+)
+RETAINED_MESSAGES = Table(RetainedMessage, "kept_messages", ["action_id", "id"], ids=["id"])
+RETAINED_BLOBS = Table(RetainedBlob, "kept_blobs", ["action_id", "name"])
+
+UNDO_TABLES = (ACTIONS, DELETED_CHANNELS, RETAINED_MEMBERS, RETAINED_MESSAGES, RETAINED_BLOBS)
+
+_RETAINS_TEXT = (
+    "(EXISTS (SELECT 1 FROM kept_messages m WHERE m.action_id = moderator_actions.id)"
+    " OR EXISTS (SELECT 1 FROM kept_titles t WHERE t.action_id = moderator_actions.id))"
+)
+_DELETIONS = "12, 32, 112"
+"""The audit log's types for the deletion of a channel, a role and a thread."""
+
+
+class UndoQueries(BaseQueries):
+    """Reads of what can be undone and restored."""
+
+    async def get_moderator_actions(
+        self, guild_id: int, ids: Iterable[int]
+    ) -> list[ModeratorAction]:
+        wanted = list(ids)
+
+        def read(connection: SqlConnection) -> list[ModeratorAction]:
+            condition, parameter = connection.in_condition("id", wanted)
+            clause = f"WHERE guild_id = ? AND {condition} ORDER BY id DESC"
+            return ACTIONS.many(connection, clause, (guild_id, parameter))
+
+        return await self._database.read(read)
+
+    async def list_undoable_actions(
+        self,
+        guild_id: int,
+        limit: int,
+        *,
+        after: int,
+        before: int | None = None,
+        user_id: int | None = None,
+        deleted: bool = False,
+    ) -> list[ModeratorAction]:
+        where = "WHERE guild_id = ? AND id > ? AND id < ? AND undone = 0"
+        parameters: list[Value] = [guild_id, after, MAX_ID if before is None else before]
+        if user_id is not None:
+            where += " AND user_id = ?"
+            parameters.append(user_id)
+        if deleted:
+            where += f" AND (action_type IN ({_DELETIONS}) OR {_RETAINS_TEXT})"
+        return await self._many(ACTIONS, f"{where} ORDER BY id DESC LIMIT ?", *parameters, limit)
+
+    async def list_actions_by_target(
+        self, guild_id: int, target_ids: Iterable[int], after: int
+    ) -> list[ModeratorAction]:
+        wanted = list(target_ids)
+
+        def read(connection: SqlConnection) -> list[ModeratorAction]:
+            condition, parameter = connection.in_condition("target_id", wanted)
+            where = f"WHERE guild_id = ? AND id > ? AND (target_id IS NULL OR {condition})"
+            clause = f"{where} ORDER BY id DESC"
+            return ACTIONS.many(connection, clause, (guild_id, after, parameter))
+
+        return await self._database.read(read)
+
+    async def list_expired_actions(self, before: int, limit: int) -> list[ModeratorAction]:
+        return await self._many(ACTIONS, "WHERE id < ? ORDER BY id LIMIT ?", before, limit)
+
+    async def list_unfinished_restores(self) -> list[ModeratorAction]:
+        return await self._many(ACTIONS, f"WHERE undone = 1 AND {_RETAINS_TEXT} ORDER BY id")
+
+    async def list_deleted_channels(self, guild_id: int) -> list[tuple[DeletedChannel, Channel]]:
+        def read(connection: SqlConnection) -> list[tuple[DeletedChannel, Channel]]:
+            columns = ["d.action_id", *(f"c.{name}" for name in CHANNELS.columns)]
+            source = (
+                "FROM deleted_channels d JOIN channels c ON c.id = d.channel_id"
+                " WHERE +c.guild_id = ? ORDER BY d.channel_id"
+            )
+            rows = connection.bulk(columns, source, (guild_id,))
+            found = [(row[0], CHANNELS.from_row(row[1:])) for row in rows]
+            return [(DeletedChannel(channel_id=each.id, action_id=id), each) for id, each in found]
+
+        return await self._database.read(read)
+
+    async def is_channel_deleted(self, channel_id: int) -> bool:
+        return await self._value(f"SELECT 1 WHERE {is_hidden_sql('?')}", channel_id) is not None
+
+    async def list_hidden_webhooks(self, guild_id: int) -> list[Webhook]:
+        clause = f"WHERE guild_id = ? AND {is_hidden_sql('webhooks.channel_id')} ORDER BY id"
+        return await self._few(WEBHOOKS, clause, guild_id)
+
+    async def list_retained_members(self, action_id: int) -> list[RetainedMember]:
+        return await self._many(RETAINED_MEMBERS, "WHERE action_id = ? ORDER BY user_id", action_id)
+
+    async def list_retained_blobs(self, action_id: int) -> list[RetainedBlob]:
+        return await self._few(RETAINED_BLOBS, "WHERE action_id = ? ORDER BY name", action_id)
+
+    async def count_retained_messages(self, action_ids: Iterable[int]) -> dict[int, dict[int, int]]:
+        wanted = list(action_ids)
+
+        def read(connection: SqlConnection) -> dict[int, dict[int, int]]:
+            condition, parameter = connection.in_condition("action_id", wanted)
+            source = f"FROM kept_messages WHERE {condition} GROUP BY action_id, channel_id"
+            columns = ["action_id", "channel_id", "count(*)"]
+            found: dict[int, dict[int, int]] = {}
+            for action_id, channel_id, count in connection.bulk(columns, source, (parameter,)):
+                found.setdefault(action_id, {})[channel_id] = count
+            return found
+
+        return await self._database.read(read)
+
+    async def list_retained_messages(self, action_id: int, limit: int) -> list[RetainedMessage]:
+        return await self._few(
+            RETAINED_MESSAGES, "WHERE action_id = ? ORDER BY id LIMIT ?", action_id, limit
+        )
+
+    async def list_retained_copies(self, message_id: int) -> list[RetainedMessage]:
+        return await self._few(RETAINED_MESSAGES, "WHERE id = ? ORDER BY action_id", message_id)
+
+    async def list_retained_messages_by_author(
+        self, author_id: int, after: int, limit: int
+    ) -> list[RetainedMessage]:
+        clause = "WHERE author_id = ? AND id > ? ORDER BY id LIMIT ?"
+        return await self._few(RETAINED_MESSAGES, clause, author_id, after, limit)

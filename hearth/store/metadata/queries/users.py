@@ -1,0 +1,26 @@
+"""Users in SQL."""
+
+from collections.abc import Iterable
+
+from hearth.core.users.models import User
+from hearth.store.metadata.base import BaseQueries
+from hearth.store.metadata.tables import Table
+from hearth.store.sql.database import SqlConnection
+
+USERS = Table(User, "users", ids=["id"])
+
+
+class UserQueries(BaseQueries):
+    """Reads of users."""
+
+    async def users(self, ids: Iterable[int]) -> list[User]:
+        requested = list(ids)
+
+        def read(connection: SqlConnection) -> list[User]:
+            condition, parameter = connection.in_condition("id", requested)
+            return USERS.many(connection, f"WHERE {condition} ORDER BY id", (parameter,))
+
+        return await self._database.read(read)
+
+    async def user_by_name(self, username: str) -> User | None:
+        return await self._one(USERS, "username = ?", username)

@@ -1,0 +1,182 @@
+"""The `MetadataStore` port on an SQL database, put together from the queries of each resource."""
+
+import asyncio
+from collections.abc import Iterable
+from contextlib import AbstractAsyncContextManager
+from pathlib import Path
+
+from msgspec import Struct
+
+from hearth.core.guilds.models import Snapshot
+from hearth.store.metadata import check, schema
+from hearth.store.metadata.queries import consumers, dms, guilds
+from hearth.store.metadata.queries.accounts import AccountQueries
+from hearth.store.metadata.queries.applications import ApplicationQueries
+from hearth.store.metadata.queries.assets import AssetQueries
+from hearth.store.metadata.queries.attachments import AttachmentQueries
+from hearth.store.metadata.queries.audit_log import AuditQueries
+from hearth.store.metadata.queries.bans import BanQueries
+from hearth.store.metadata.queries.channels import ChannelQueries
+from hearth.store.metadata.queries.claims import ClaimQueries
+from hearth.store.metadata.queries.commands import CommandQueries
+from hearth.store.metadata.queries.console import ConsoleQueries
+from hearth.store.metadata.queries.consumers import CursorQueries
+from hearth.store.metadata.queries.devices import DeviceQueries
+from hearth.store.metadata.queries.dms import DmQueries
+from hearth.store.metadata.queries.email import EmailQueries
+from hearth.store.metadata.queries.emojis import EmojiQueries
+from hearth.store.metadata.queries.erasure import ErasureQueries
+from hearth.store.metadata.queries.exports import ExportQueries
+from hearth.store.metadata.queries.guilds import GuildQueries
+from hearth.store.metadata.queries.imports import ImportQueries
+from hearth.store.metadata.queries.interactions import InteractionQueries
+from hearth.store.metadata.queries.invites import InviteQueries
+from hearth.store.metadata.queries.login_methods import LoginMethodQueries
+from hearth.store.metadata.queries.member_records import MemberRecordQueries
+from hearth.store.metadata.queries.members import MemberQueries
+from hearth.store.metadata.queries.notifications import NotificationQueries
+from hearth.store.metadata.queries.oauth import OAuthQueries
+from hearth.store.metadata.queries.operator import MaintenanceQueries, OperatorQueries
+from hearth.store.metadata.queries.polls import PollQueries
+from hearth.store.metadata.queries.read_states import ReadStateQueries
+from hearth.store.metadata.queries.ready import ReadyQueries
+from hearth.store.metadata.queries.relationships import RelationshipQueries
+from hearth.store.metadata.queries.reports import ReportQueries
+from hearth.store.metadata.queries.sanctions import SanctionQueries
+from hearth.store.metadata.queries.saved_messages import SavedMessageQueries
+from hearth.store.metadata.queries.scheduled_events import ScheduledEventQueries
+from hearth.store.metadata.queries.scheduled_messages import ScheduledMessageQueries
+from hearth.store.metadata.queries.stickers import StickerQueries
+from hearth.store.metadata.queries.templates import TemplateQueries
+from hearth.store.metadata.queries.threads import ThreadQueries
+from hearth.store.metadata.queries.undo import UndoQueries
+from hearth.store.metadata.queries.users import UserQueries
+from hearth.store.metadata.queries.webhooks import WebhookQueries
+from hearth.store.metadata.queries.welcome import WelcomeQueries
+from hearth.store.sql.database import Database, SqlConnection, SqlEngine, SqlSnapshot
+from hearth.store.sql.migrate import load_migrations, migrate
+from hearth.store.sql.sqlite import SqliteEngine, compact_sqlite
+
+
+def _load_snapshots(connection: SqlConnection, keys: list[int]) -> dict[int, Snapshot]:
+    found = guilds.load_guild_snapshots(connection, keys)
+    return found | dms.load_dm_snapshots(connection, {*keys} - found.keys())
+
+
+class SqlMetadataStore(
+    AccountQueries,
+    ApplicationQueries,
+    AssetQueries,
+    AttachmentQueries,
+    AuditQueries,
+    ClaimQueries,
+    BanQueries,
+    ChannelQueries,
+    CommandQueries,
+    CursorQueries,
+    MemberRecordQueries,
+    DeviceQueries,
+    EmojiQueries,
+    ReadyQueries,
+    ErasureQueries,
+    ExportQueries,
+    GuildQueries,
+    ImportQueries,
+    InteractionQueries,
+    InviteQueries,
+    EmailQueries,
+    MaintenanceQueries,
+    MemberQueries,
+    NotificationQueries,
+    OAuthQueries,
+    OperatorQueries,
+    ConsoleQueries,
+    PollQueries,
+    DmQueries,
+    ReadStateQueries,
+    ReportQueries,
+    SanctionQueries,
+    SavedMessageQueries,
+    ScheduledEventQueries,
+    ScheduledMessageQueries,
+    LoginMethodQueries,
+    RelationshipQueries,
+    StickerQueries,
+    ThreadQueries,
+    TemplateQueries,
+    UndoQueries,
+    UserQueries,
+    WebhookQueries,
+    WelcomeQueries,
+):
+    """The `MetadataStore` port, which describes each method. Each call is one transaction."""
+
+    @classmethod
+    async def open(cls, path: Path | str | None) -> "SqlMetadataStore":
+        """Open the SQLite file at `path`, and create or migrate it as needed.
+
+        None means a database in memory. Raises `StorageFullError`, and `UnknownMigrationError` if a
+        newer version has changed the file.
+        """
+        return await cls.open_engine(SqliteEngine(None if path is None else Path(path)))
+
+    @classmethod
+    async def open_engine(cls, engine: SqlEngine) -> "SqlMetadataStore":
+        """Open the database of any engine like `open`. Raises `StorageOpenError` too."""
+
+        def initialize(connection: SqlConnection) -> None:
+            migrate(connection, engine.keywords, load_migrations(engine.skipped_migrations))
+
+        return cls(await asyncio.to_thread(Database, engine, initialize))
+
+    @classmethod
+    async def open_readonly(cls, engine: SqlEngine) -> "SqlMetadataStore":
+        """Open a database for reading that another process has opened."""
+        return cls(await asyncio.to_thread(Database, engine, lambda connection: None))
+
+    async def commit(self, save: Iterable[Struct], delete: Iterable[Struct]) -> None:
+        saves, deletes = schema.group_by_table(save), schema.group_by_table(delete)
+        await self._database.write(lambda c: schema.write(c, saves, deletes))
+
+    async def consume(
+        self, consumer: str, n: int, save: Iterable[Struct], delete: Iterable[Struct]
+    ) -> None:
+        saves, deletes = schema.group_by_table(save), schema.group_by_table(delete)
+
+        def step(connection: SqlConnection) -> None:
+            if consumers.advance(connection, consumer, n):
+                schema.write(connection, saves, deletes)
+
+        await self._database.write(step)
+
+    async def load_snapshot(self, aggregate_id: int) -> Snapshot | None:
+        return await self._database.read_batched(_load_snapshots, aggregate_id, consistent=True)
+
+    async def check(self) -> list[str]:
+        return await self._database.read(check.find_problems, consistent=True)
+
+    def problem(self) -> str | None:
+        """Return why the database needs the operator, if it does."""
+        return self._database.problem()
+
+    def is_unavailable(self) -> bool:
+        """Return whether the database could not be reached at its last use."""
+        return self._database.is_unavailable
+
+    async def greatest_id(self) -> int:
+        return await self._database.read(schema.max_id)
+
+    def pause_writes(self) -> AbstractAsyncContextManager[None]:
+        """Hold writes during the block. Writes that were queued before it are durable then."""
+        return self._database.pause_writes()
+
+    async def open_snapshot(self) -> SqlSnapshot:
+        """Return a copy of the metadata that can begin at any moment."""
+        return await asyncio.to_thread(self._database.open_snapshot)
+
+    async def compact(self, reserve_bytes: int) -> None:
+        """Rewrite the SQLite file without the remains of deleted rows."""
+        await compact_sqlite(self._database, reserve_bytes)
+
+    async def close(self) -> None:
+        await self._database.close()

@@ -1,0 +1,250 @@
+"""Conversion between Structs and rows of SQL tables, derived from the fields of each Struct."""
+
+from collections import defaultdict
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from functools import cache
+from itertools import chain
+from types import CodeType, UnionType
+from typing import Any, Generic, TypeVar, Union, get_args, get_origin, get_type_hints
+
+import msgspec
+from msgspec import Struct
+
+from hearth.store.sql.database import Row, SqlConnection, Value
+
+Stored = TypeVar("Stored", bound=Struct)
+
+
+class Table(Generic[Stored]):
+    """The table of one Struct type. It has a column for each field, with the field's name.
+
+    Booleans are stored as 0 and 1, and tuples, lists and Structs as JSON text. Fields named in
+    `json` hold bytes that are JSON already; they are stored as text too.
+
+    `delete_by` lists the columns that select the rows to delete, if these are not the whole key.
+
+    `parents` lists pairs of another table and the column here that holds its ID. A row is written
+    only while those other rows exist. This is for rows that are written some time after the event.
+
+    `monotonic` names a column that no save makes smaller: the row then stays as it is.
+    """
+
+    def __init__(
+        self,
+        struct: type[Stored],
+        name: str,
+        key: Sequence[str] = ("id",),
+        *,
+        ids: Sequence[str] = (),
+        json: Sequence[str] = (),
+        delete_by: Sequence[str] = (),
+        parents: Sequence[tuple[str, str]] = (),
+        monotonic: str = "",
+    ) -> None:
+        self.struct = struct
+        self.name = name
+        self.key = tuple(key)
+        self.columns = struct.__struct_fields__
+        self.ids = tuple(ids)
+        """Columns with IDs that the server made, for `greatest_id`."""
+        self._to_column, self._to_field = _conversions(struct, json)
+        self._column_types = [_column_type(struct, name, json) for name in self.columns]
+        self._parents = tuple(parents)
+        self._delete_by = tuple(delete_by) or self.key
+        self._update_condition = (
+            f" WHERE excluded.{monotonic} > {name}.{monotonic}" if monotonic else ""
+        )
+        self.from_row = self.reader()
+        # Table and column names come from this code, and values are parameters, hence each S608.
+        self._select_sql = f"SELECT {', '.join(self.columns)} FROM {name}"  # noqa: S608
+
+    @property
+    def json_columns(self) -> list[str]:
+        """Return the columns that hold JSON text."""
+        return [self.columns[i] for i, convert in self._to_field if convert is not bool]
+
+    @property
+    def text_columns(self) -> list[str]:
+        """Return the columns that hold text, including JSON."""
+        json = self.json_columns
+        return [
+            name for name in self.columns if name in json or _field_type(self.struct, name) is str
+        ]
+
+    @property
+    def bytes_columns(self) -> list[str]:
+        """Return the columns that hold bytes."""
+        json = self.json_columns
+        return [
+            name
+            for name in self.columns
+            if name not in json and _field_type(self.struct, name) is bytes
+        ]
+
+    def to_row(self, struct: Struct) -> list[Value]:
+        """Return the columns of `struct`, in order."""
+        row = [getattr(struct, column) for column in self.columns]
+        for i, convert in self._to_column:
+            if row[i] is not None:
+                row[i] = convert(row[i])
+        return row
+
+    def reader(self, **converters: Callable[[Any], Any]) -> Callable[[Sequence[Any]], Stored]:
+        """Return a function that turns a row of all columns into its Struct.
+
+        `converters` gives other converters for some columns.
+        """
+        fields = [f"row[{i}]" for i in range(len(self.columns))]
+        names: dict[str, Any] = {"struct": self.struct}
+        for i, convert in self._to_field:
+            names[f"convert{i}"] = converters.get(self.columns[i], convert)
+            fields[i] = f"None if row[{i}] is None else convert{i}(row[{i}])"
+        # Generated code names each field. Passing a dict instead takes eight times as long, which
+        # is half of the time that a large guild needs to load.
+        arguments = ", ".join(
+            f"{name}={field}" for name, field in zip(self.columns, fields, strict=True)
+        )
+        return eval(_compile(f"lambda row: struct({arguments})"), names)  # noqa: S307 - only our names
+
+    def decode_field(self, column: str, value: Any) -> Any:
+        """Return the field for `value` in `column`. Raises the errors of the decoder."""
+        return dict(self._to_field)[self.columns.index(column)](value)
+
+    def save(self, connection: SqlConnection, structs: Sequence[Struct]) -> None:
+        """Insert `structs`, or replace the rows with their keys. The last one of a key counts."""
+        rows = {tuple([getattr(struct, name) for name in self.key]): struct for struct in structs}
+        for batch in _batches([self.to_row(row) for row in rows.values()]):
+            connection.execute(
+                self._upsert(connection.placeholders, len(batch)), [*chain.from_iterable(batch)]
+            )
+
+    def delete(self, connection: SqlConnection, structs: Sequence[Struct]) -> None:
+        """Delete the rows with the keys of `structs`."""
+        keys = [[getattr(struct, name) for name in self._delete_by] for struct in structs]
+        # An IN with row values would be shorter, but SQLite scans the whole table for it.
+        key = f"({' AND '.join(f'{name} = ?' for name in self._delete_by)})"
+        for batch in _batches(keys):
+            where = " OR ".join([key] * len(batch))
+            values = [*chain.from_iterable(batch)]
+            connection.execute(f"DELETE FROM {self.name} WHERE {where}", values)  # noqa: S608
+
+    def one(
+        self, connection: SqlConnection, where: str, parameters: Sequence[Value] = ()
+    ) -> Stored | None:
+        """Return the row for which `where` holds."""
+        row = connection.one(f"{self._select_sql} WHERE {where}", parameters)
+        return None if row is None else self.from_row(row)
+
+    def few(
+        self, connection: SqlConnection, rest: str, parameters: Sequence[Value] = ()
+    ) -> list[Stored]:
+        """Return the rows of a short answer. `rest` follows "FROM" and the table's name."""
+        return [
+            self.from_row(row) for row in connection.all(f"{self._select_sql} {rest}", parameters)
+        ]
+
+    def many(
+        self, connection: SqlConnection, rest: str, parameters: Sequence[Value] = ()
+    ) -> list[Stored]:
+        """Return the rows of a long answer. The table must have no column of bytes."""
+        rows: list[Row] = [*connection.bulk(self.columns, f"FROM {self.name} {rest}", parameters)]
+        return [self.from_row(row) for row in rows]
+
+    def group_by(
+        self, connection: SqlConnection, column: str, ids: Collection[int], rest: str = ""
+    ) -> defaultdict[int, list[Stored]]:
+        """Return the rows for each of `ids` in `column`. `rest` follows this condition."""
+        found = defaultdict[int, list[Stored]](list)
+        if ids:
+            condition, parameter = connection.in_condition(column, ids)
+            read = self.few if bytes in self._column_types else self.many
+            for row in read(connection, f"WHERE {condition} {rest}", (parameter,)):
+                found[getattr(row, column)].append(row)
+        return found
+
+    def _upsert(self, placeholders: Mapping[type, str], size: int) -> str:
+        """Return the statement that writes `size` rows. `placeholders` has a mark for each type."""
+        source = _values([placeholders[kind] for kind in self._column_types], size)
+        if self._parents:
+            # SQL engines name the columns of VALUES column1, column2 and so on.
+            conditions = [
+                f"EXISTS (SELECT 1 FROM {table} WHERE id = v.column{self.columns.index(name) + 1})"  # noqa: S608
+                for table, name in self._parents
+            ]
+            source = f"SELECT v.* FROM ({source}) AS v WHERE {' AND '.join(conditions)}"  # noqa: S608
+        others = [column for column in self.columns if column not in self.key]
+        sets = ", ".join(f"{column} = excluded.{column}" for column in others)
+        return (
+            f"INSERT INTO {self.name} ({', '.join(self.columns)}) {source}"
+            f" ON CONFLICT ({', '.join(self.key)})"
+            f" DO {f'UPDATE SET {sets}{self._update_condition}' if sets else 'NOTHING'}"
+        )
+
+
+@cache
+def _compile(expression: str) -> CodeType:
+    """Return the code of a reader. Compiling takes as long as reading a small guild."""
+    return compile(expression, "<reader>", "eval")
+
+
+_BATCH_SIZE = 64
+"""Rows in one statement.
+
+sqlite3 releases the interpreter lock for each statement. Beside a busy event loop, getting the lock
+back can take milliseconds, so a few statements write many rows.
+"""
+
+
+def _batches(rows: list[list[Value]]) -> Iterator[list[list[Value]]]:
+    return (rows[i : i + _BATCH_SIZE] for i in range(0, len(rows), _BATCH_SIZE))
+
+
+def _values(placeholders: Sequence[str], rows: int) -> str:
+    row = f"({', '.join(placeholders)})"
+    return f"VALUES {', '.join([row] * rows)}"
+
+
+Conversions = list[tuple[int, Callable[[Any], Any]]]
+
+
+def _conversions(struct: type[Struct], json: Sequence[str]) -> tuple[Conversions, Conversions]:
+    """Return the converters from fields to columns, and from columns to fields."""
+    to_column: Conversions = []
+    to_field: Conversions = []
+    for i, name in enumerate(struct.__struct_fields__):
+        kind = _field_type(struct, name)
+        if kind is bool:
+            to_column.append((i, int))
+            to_field.append((i, bool))
+        elif name in json:
+            to_column.append((i, bytes.decode))
+            to_field.append((i, str.encode))
+        elif get_origin(kind) in (tuple, list, dict) or issubclass(kind, Struct):
+            to_column.append((i, _json_text))
+            to_field.append((i, msgspec.json.Decoder(kind).decode))
+        elif kind not in (int, str, bytes):
+            raise TypeError(f"{struct.__name__}.{name}: no column can hold a {kind}")
+    return to_column, to_field
+
+
+def _field_type(struct: type[Struct], name: str) -> Any:
+    """Return the type of a field without its None."""
+    kind = _hints(struct)[name]
+    if get_origin(kind) in (Union, UnionType):
+        (kind,) = [part for part in get_args(kind) if part is not type(None)]
+    return kind
+
+
+def _column_type(struct: type[Struct], name: str, json: Sequence[str]) -> type:
+    """Return the type of a column: int, str or bytes."""
+    kind = _field_type(struct, name)
+    if kind is bool:
+        return int
+    return kind if kind in (int, str, bytes) and name not in json else str
+
+
+_hints = cache(get_type_hints)
+
+
+def _json_text(value: object) -> str:
+    return msgspec.json.encode(value).decode()

@@ -1,0 +1,1 @@
+"""The full-text search index on SQLite FTS5."""

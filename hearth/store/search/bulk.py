@@ -1,0 +1,262 @@
+"""Writes large changes of the search index in a process of its own, without delaying posts.
+
+SQLite flushes megabytes at once, and the flush of a post would wait behind them. This process
+sends them to the disk in small pieces first. It also uses spare processor time only, which a thread
+of the server cannot do safely. Linux only.
+"""
+
+import asyncio
+import ctypes
+import logging
+import os
+import select
+import signal
+import sys
+import time
+from asyncio.subprocess import PIPE, Process
+from collections.abc import Sequence
+from contextlib import suppress
+from pathlib import Path
+from typing import BinaryIO
+
+import msgspec
+from msgspec.structs import replace
+
+from hearth.core.messages.search.index import SearchDocument
+from hearth.store.filesystem import sync_filesystem
+from hearth.store.search.tables import IndexChange, apply
+from hearth.store.sql.database import SqlConnection
+from hearth.store.sql.sqlite import SqliteEngine
+from hearth.util.parent_process import exit_with_parent
+from hearth.util.priority import cpu_idle_s, set_idle_priority
+
+logger = logging.getLogger(__name__)
+
+STEP_TIMEOUT_S = 5.0
+"""Time after which a change is taken away from the process. The machine has no spare time then."""
+
+INITIAL_BACKOFF_S, MAX_BACKOFF_S = 5.0, 3600.0
+"""Time for which no process is started after one has failed. Each further failure doubles it."""
+
+MIN_IDLE_CPU = 0.1
+"""Part of a core that must be idle before a process is started after a failure.
+
+A failure delays the index and flushes the whole disk, so a full machine must not try again.
+"""
+
+IDLE_TIMEOUT_S = 30.0
+"""Time without changes after which the process gets no more. It ends after twice this time."""
+
+FRAME_DOCUMENTS, FRAME_DELAY_S = 200, 0.002
+"""Documents that go to the process at once, and the pause in which the server does other work."""
+
+FLUSH_CHUNK_BYTES = 128 << 10
+"""Size of the part of a file that goes to the disk at once."""
+
+WRITE_SLICE_S = 0.0002
+"""Time of writing after which the process leaves the disk to others."""
+
+MAX_FLUSH_S = 1.5
+"""Time after which the rest of a file is flushed at once. A slow disk must not stop the index."""
+
+_MAX_PAUSE_S = 0.1
+"""Maximum pause after a piece. After a stall of the disk, the server would give the process up."""
+
+_CLEAN_CHUNK_S = 0.00005
+"""A piece that takes less time had nothing to write."""
+
+_WRITE_AND_WAIT = 7
+"""The three flags of sync_file_range(2)."""
+
+_TIMEOUT_SLICES = 5
+"""Parts of `STEP_TIMEOUT_S`. A pause of the whole machine uses up only one of them."""
+
+_SIZE_BYTES = 4
+_DONE = b"."
+_decode_frame = msgspec.msgpack.Decoder(list[SearchDocument] | IndexChange).decode
+
+
+class BulkWriter:
+    """The server's side of the process. Nobody else may write while one of its methods runs."""
+
+    def __init__(self, path: Path) -> None:
+        self._path = path
+        self._process: Process | None = None
+        self._is_flushing = False
+        """Whether the process still works on the files after a commit."""
+        self._used_at = self._backoff_until = 0.0
+        self._backoff_s = 0.0
+        """Length of the last pause, or 0 if the process has finished a change since."""
+        self._last_cpu_sample = 0.0, 0.0
+        """The time of the last look at the cores, and `cpu_idle_s` then."""
+
+    async def put(self, change: IndexChange) -> bool:
+        """Commit a change. If this returns False, the caller must write the change itself."""
+        await self.wait_idle()
+        if self._backoff_s and not self._can_retry():
+            return False
+        if self._process is None:
+            command = [sys.executable, "-m", __name__, str(os.getpid()), str(self._path)]
+            try:
+                self._process = await asyncio.create_subprocess_exec(
+                    *command, stdin=PIPE, stdout=PIPE
+                )
+            except OSError as error:
+                self._back_off(error)
+                return False
+        try:
+            for start in range(0, len(change.documents), FRAME_DOCUMENTS):
+                self._send(change.documents[start : start + FRAME_DOCUMENTS])
+                await asyncio.sleep(FRAME_DELAY_S)
+        except asyncio.CancelledError:
+            await self.close()
+            raise
+        self._send(replace(change, documents=()))
+        self._is_flushing = await self._wait_for_step()
+        self._used_at = time.monotonic()
+        return self._is_flushing
+
+    async def wait_idle(self) -> None:
+        """Wait until others may write. End a process that has had nothing to do for a while."""
+        if self._is_flushing:
+            if await self._wait_for_step():
+                self._backoff_s = 0.0
+            self._is_flushing = False
+        if time.monotonic() > self._used_at + IDLE_TIMEOUT_S:
+            await self.close()
+
+    async def close(self) -> None:
+        """End the process."""
+        if (process := self._process) is None:
+            return
+        with suppress(ProcessLookupError):
+            process.kill()
+        await process.communicate()
+        if self._is_flushing:
+            # The next write reuses SQLite's log, so the main file must be on the disk by then.
+            # Opening that file here would end SQLite's locks on it.
+            await asyncio.to_thread(sync_filesystem, self._path.parent)
+        self._process, self._is_flushing = None, False
+
+    def _send(self, frame: Sequence[SearchDocument] | IndexChange) -> None:
+        assert self._process is not None
+        assert self._process.stdin is not None
+        if not self._process.stdin.is_closing():
+            data = msgspec.msgpack.encode(frame)
+            self._process.stdin.write(len(data).to_bytes(_SIZE_BYTES) + data)
+
+    async def _wait_for_step(self) -> bool:
+        """Return whether the process has finished its next step. If not, it has been ended."""
+        self._is_flushing = True
+        try:
+            await self._read_ack()
+        except (TimeoutError, asyncio.IncompleteReadError) as error:
+            self._back_off(error)
+            await self.close()
+            return False
+        except asyncio.CancelledError:
+            await self.close()
+            raise
+        return True
+
+    async def _read_ack(self) -> None:
+        """Wait until the process has finished its next step. Raises `TimeoutError`."""
+        assert self._process is not None
+        assert self._process.stdout is not None
+        for _ in range(_TIMEOUT_SLICES):
+            with suppress(TimeoutError):
+                async with asyncio.timeout(STEP_TIMEOUT_S / _TIMEOUT_SLICES):
+                    await self._process.stdout.readexactly(len(_DONE))
+                return
+        raise TimeoutError
+
+    def _back_off(self, error: Exception) -> None:
+        logger.info("search index is written by the server reason=%s", type(error).__name__)
+        self._backoff_s = min(2 * self._backoff_s or INITIAL_BACKOFF_S, MAX_BACKOFF_S)
+        self._backoff_until = time.monotonic() + self._backoff_s
+        self._last_cpu_sample = time.monotonic(), cpu_idle_s()
+
+    def _can_retry(self) -> bool:
+        """Return whether the pause is over, and the cores had spare time since the last look."""
+        now, idle = time.monotonic(), cpu_idle_s()
+        (then, idle_then), self._last_cpu_sample = self._last_cpu_sample, (now, idle)
+        return now >= self._backoff_until and idle - idle_then >= MIN_IDLE_CPU * (now - then)
+
+
+# The other process
+
+
+def main() -> None:
+    """Write the server's changes until they stop coming."""
+    for number in (signal.SIGTERM, signal.SIGINT, signal.SIGHUP):
+        signal.signal(number, signal.SIG_IGN)
+    if exit_with_parent(int(sys.argv[1])):
+        set_idle_priority()
+        # After a failure, the server writes the change itself, and then reports the reason.
+        with suppress(Exception):
+            _serve(Path(sys.argv[2]), sys.stdin.buffer, sys.stdout.buffer)
+    os._exit(0)  # Closing the connection could flush everything at once.
+
+
+def _serve(path: Path, requests: BinaryIO, responses: BinaryIO) -> None:
+    connection = SqliteEngine(path).connect(write=True)
+    connection.execute("PRAGMA wal_autocheckpoint = 0")
+    connection.execute("PRAGMA cache_size = -16000")
+    connection.set_progress_handler(
+        os.sched_yield
+    )  # Flushes of posts would wait for the next tick.
+    # Both stay open: closing a file ends all locks of this process on it.
+    main_file, log_file = os.open(path, os.O_RDWR), os.open(f"{path}-wal", os.O_RDWR)
+    while select.select([requests], [], [], 2 * IDLE_TIMEOUT_S)[0]:
+        change = _next_change(requests)
+        connection.execute("PRAGMA synchronous = NORMAL")
+        connection.begin(write=True)
+        apply(connection, change)
+        connection.commit()
+        os.write(responses.fileno(), _DONE)
+        _checkpoint(connection, main_file, log_file)
+        os.write(responses.fileno(), _DONE)
+
+
+def _next_change(requests: BinaryIO) -> IndexChange:
+    """Read frames of documents, up to the frame with the rest of their change."""
+    documents: list[SearchDocument] = []
+    while True:
+        frame = _decode_frame(requests.read(int.from_bytes(requests.read(_SIZE_BYTES))))
+        if isinstance(frame, IndexChange):
+            return replace(frame, documents=documents)
+        documents += frame
+
+
+def _checkpoint(connection: SqlConnection, main_file: int, log_file: int) -> None:
+    """Move SQLite's log into the main file. The two flushes are SQLite's own, in its order."""
+    _flush_slowly(log_file, main_file)
+    connection.execute("PRAGMA synchronous = OFF")
+    connection.all("PRAGMA wal_checkpoint(PASSIVE)")
+    _flush_slowly(main_file, log_file)
+
+
+def _flush_slowly(file: int, clean_file: int) -> None:
+    """Make a file durable, with pauses in which the disk is free.
+
+    Flushing `clean_file` only empties the disk's cache, which the next post would have to do.
+    """
+    write = ctypes.CDLL(None).sync_file_range
+    write.argtypes = ctypes.c_int, ctypes.c_int64, ctypes.c_int64, ctypes.c_uint
+    deadline, spent_s = time.monotonic() + MAX_FLUSH_S, 0.0
+    for start in range(0, os.fstat(file).st_size, FLUSH_CHUNK_BYTES):
+        started_at = time.monotonic()
+        if started_at > deadline:
+            break
+        write(file, start, FLUSH_CHUNK_BYTES, _WRITE_AND_WAIT)
+        if (taken_s := time.monotonic() - started_at) > _CLEAN_CHUNK_S:
+            spent_s += taken_s
+        if spent_s > WRITE_SLICE_S:
+            os.fdatasync(clean_file)
+            time.sleep(min(2 * (time.monotonic() - started_at), _MAX_PAUSE_S))
+            spent_s = 0.0
+    os.fdatasync(file)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,264 @@
+"""The search index: SQLite's FTS5 in a file of its own.
+
+`core.text.words` splits the text, so FTS5's tokenizer finds only spaces. Words contain no quotes,
+so a query can never become FTS5 syntax.
+"""
+
+import asyncio
+import logging
+import sys
+from collections.abc import Callable, Iterable, Sequence
+from pathlib import Path
+from typing import TYPE_CHECKING, TypeVar
+
+import msgspec
+
+from hearth.core.messages.search.index import (
+    MAX_RESULTS,
+    IndexProgress,
+    Phrase,
+    SearchCriteria,
+    SearchDocument,
+    id_word,
+)
+from hearth.core.messages.search.models import SearchHits
+from hearth.core.ports.errors import StorageOpenError
+from hearth.store.search import tables
+from hearth.store.sql.database import Database, SqlConnection
+from hearth.store.sql.sqlite import SqliteEngine, compact_sqlite
+
+if TYPE_CHECKING:
+    from hearth.store.search.bulk import BulkWriter
+
+logger = logging.getLogger(__name__)
+
+T = TypeVar("T")
+
+MAX_CHANNEL_TAGS = 8
+"""Up to this many channels are searched by their own tags, more by the tag of their aggregate."""
+
+DOMINANT_SHARE = 0.5
+"""If an aggregate has more than this part of all messages, a search with words leaves out the
+aggregate's tag.
+
+Reading the long list of this tag would cost more than skipping the messages of other aggregates.
+"""
+
+NICENESS = 10
+"""Lower priority of the thread that indexes. Beside a busy chat, it gets a tenth of the core."""
+
+_SEARCH_SQL = """
+WITH hits AS MATERIALIZED (
+  SELECT found.rowid AS id, channel_id, {size} AS size
+  FROM found CROSS JOIN documents ON documents.id = found.rowid
+  WHERE found MATCH ? AND found.rowid > ? AND found.rowid < ?
+    AND +channel_id IN (SELECT value FROM json_each(?))
+  ORDER BY found.rowid {order}
+  LIMIT ?
+)
+SELECT (SELECT count(*) FROM hits), (
+  SELECT json_group_array(json_array(channel_id, id))
+  FROM (SELECT * FROM hits ORDER BY {by} LIMIT ? OFFSET ?)
+)
+"""
+"""Without the plus sign, SQLite would look each result up once for every channel."""
+
+
+class FtsIndex:
+    """Implements the `SearchIndex` port."""
+
+    def __init__(self, database: Database, path: Path | None) -> None:
+        self._database, self._path = database, path
+        self._bulk: BulkWriter | None = None
+        self._write_lock = asyncio.Lock()
+        self._shares: dict[int, tuple[int, float]] = {}
+        """Number of documents and share of each aggregate, as last counted."""
+
+    @classmethod
+    async def open(cls, path: Path | None) -> "FtsIndex":
+        """Open the index at `path`, or one in memory for None. An unusable file is replaced.
+
+        Raises `StorageFullError`.
+        """
+
+        def connect() -> Database:
+            try:
+                return Database(SqliteEngine(path), tables.initialize, niceness=NICENESS)
+            except StorageOpenError as error:
+                if path is None:
+                    raise
+                logger.warning("index made anew reason=%s", error)
+                for suffix in ("", "-wal", "-shm"):
+                    path.with_name(path.name + suffix).unlink(missing_ok=True)
+                return Database(SqliteEngine(path), tables.initialize, niceness=NICENESS)
+
+        return cls(await asyncio.to_thread(connect), path)
+
+    async def progress(self) -> IndexProgress:
+        """See the port."""
+        return await self._database.read(tables.read_progress)
+
+    async def put(
+        self,
+        documents: Sequence[SearchDocument],
+        deleted_ids: Iterable[int],
+        progress: IndexProgress,
+        *,
+        bulk: bool = False,
+    ) -> None:
+        """See the port."""
+        change = tables.IndexChange(documents, list(deleted_ids), progress)
+        if bulk and self._path is not None and sys.platform == "linux":
+            from hearth.store.search.bulk import BulkWriter
+
+            self._bulk = self._bulk or BulkWriter(self._path)
+            async with self._write_lock:
+                if await self._bulk.put(change):
+                    return
+        await self._write(lambda connection: tables.apply(connection, change))
+
+    async def _write(self, write: Callable[[SqlConnection], T]) -> T:
+        async with self._write_lock:
+            if self._bulk is not None:
+                await self._bulk.wait_idle()
+            return await self._database.write(write)
+
+    async def find(self, query: SearchCriteria) -> SearchHits:
+        """See the port."""
+        order = "ASC" if query.ascending and not query.by_relevance else "DESC"
+        by = "size, id DESC" if query.by_relevance else f"id {order}"
+        size = "length(documents.words)" if query.by_relevance else "0"
+        sql = _SEARCH_SQL.format(order=order, by=by, size=size)
+        channels = msgspec.json.encode(list(query.channels)).decode()
+
+        def read(connection: SqlConnection) -> SearchHits:
+            is_dominant = (
+                len(query.channels) > MAX_CHANNEL_TAGS
+                and self._share(connection, query.home) >= DOMINANT_SHARE
+            )
+            parameters = (
+                match_expression(query, by_aggregate=not is_dominant),
+                query.above,
+                query.below,
+                channels,
+                MAX_RESULTS,
+                query.limit,
+                query.offset,
+            )
+            row = connection.one(sql, parameters)
+            assert row is not None
+            return SearchHits(tuple(_decode_hits(row[1])), row[0])
+
+        return await self._database.read(read, consistent=True)
+
+    def _share(self, connection: SqlConnection, aggregate_id: int) -> float:
+        """Return an aggregate's share of all documents; count again if their number changed by 10
+        %.
+        """
+        row = connection.one("SELECT documents FROM state")
+        documents = 0 if row is None else row[0]
+        counted, share = self._shares.get(aggregate_id, (0, 0.0))
+        if abs(documents - counted) * 10 > counted:
+            row = connection.one(
+                "SELECT count(*) FROM found WHERE found MATCH ?", (f'tags : "g{aggregate_id}"',)
+            )
+            share = 0.0 if row is None else row[0] / max(documents, 1)
+            self._shares[aggregate_id] = documents, share
+        return share
+
+    async def count(self) -> int:
+        """See the port."""
+        row = await self._database.read(lambda c: c.one("SELECT documents FROM state"))
+        return 0 if row is None else row[0]
+
+    async def channels(self) -> list[int]:
+        """See the port."""
+        rows = await self._database.read(lambda c: c.all("SELECT id FROM channels ORDER BY id"))
+        return [row[0] for row in rows]
+
+    async def channel_message_ids(self, channel_id: int, limit: int) -> list[int]:
+        """See the port."""
+
+        def write(connection: SqlConnection) -> list[int]:
+            rows = connection.all(
+                "SELECT rowid FROM found WHERE found MATCH ? ORDER BY rowid LIMIT ?",
+                (f'tags : "c{channel_id}"', limit),
+            )
+            if not rows:
+                connection.execute("DELETE FROM channels WHERE id = ?", (channel_id,))
+            return [row[0] for row in rows]
+
+        return await self._write(write)
+
+    async def ids_in_other_channels(self, ids: Sequence[int], channel_id: int) -> set[int]:
+        """See the port."""
+        statement = (
+            "SELECT id FROM documents"
+            " WHERE id IN (SELECT value FROM json_each(?)) AND channel_id <> ?"
+        )
+        parameters = msgspec.json.encode(ids).decode(), channel_id
+        return {row[0] for row in await self._database.read(lambda c: c.all(statement, parameters))}
+
+    async def clear(self) -> None:
+        """See the port."""
+        await self._write(tables.recreate)
+
+    async def compact(self, reserve_bytes: int) -> None:
+        """Rewrite the file without deleted words, which FTS5 keeps until it merges its segments."""
+        async with self._write_lock:
+            if self._bulk is not None:
+                await self._bulk.wait_idle()
+                await self._bulk.close()
+            await compact_sqlite(self._database, reserve_bytes, "found")
+
+    async def check(self) -> list[str]:
+        """See the port."""
+
+        def read(connection: SqlConnection) -> list[str]:
+            faults = [f"search.db: {problem}" for problem in connection.check_integrity()]
+            row = connection.one(
+                "SELECT (SELECT count(*) FROM documents), (SELECT documents FROM state)"
+            )
+            if row is not None and row[0] != row[1]:
+                faults.append(f"search.db counts {row[1]} messages and has {row[0]}")
+            return faults
+
+        return await self._database.read(read)
+
+    async def close(self) -> None:
+        """See the port."""
+        if self._bulk is not None:
+            async with self._write_lock:
+                await self._bulk.wait_idle()
+                await self._bulk.close()
+        await self._database.close()
+
+
+def match_expression(query: SearchCriteria, *, by_aggregate: bool = True) -> str:
+    """Return the FTS5 expression of a search, without its IDs and channels.
+
+    Unless it is `by_aggregate`, it also matches messages of other aggregates.
+    """
+    if len(query.channels) <= MAX_CHANNEL_TAGS:
+        scope_tags = [[f"c{channel}" for channel in query.channels]]
+    elif by_aggregate or not (query.any_of or query.phrases):
+        scope_tags = [[f"g{query.home}"]]
+    else:
+        scope_tags = []
+    parts = [f"(tags : ({_any_tag(group)}))" for group in (*scope_tags, *query.any_of)]
+    parts += [f"(words : {_quote_phrase(phrase)})" for phrase in query.phrases]
+    required = " AND ".join(parts)
+    return f"({required}) NOT (tags : ({_any_tag(query.none_of)}))" if query.none_of else required
+
+
+def _any_tag(tags: Iterable[str]) -> str:
+    return " OR ".join(f'"{tag}"' for tag in tags)
+
+
+def _quote_phrase(phrase: Phrase) -> str:
+    text = " ".join(phrase.words)
+    quoted = f'"{text}"' + (" *" if phrase.prefix else "")
+    return f'({quoted} OR "{id_word(text)}")' if text.isdecimal() else quoted
+
+
+_decode_hits = msgspec.json.Decoder(list[tuple[int, int]]).decode

@@ -1,1 +1,0 @@
-"""Drivers of the port `Shelf`: Valkey or Redis, and memory."""

@@ -1,0 +1,1 @@
+"""Copies and verifies data between storage backends."""

@@ -1,0 +1,188 @@
+"""Copies the metadata of a server between SQLite and PostgreSQL, and compares both sides."""
+
+import hashlib
+import secrets
+import sqlite3
+from collections.abc import Callable
+from contextlib import closing
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, NoReturn
+
+from msgspec import Struct
+
+from hearth.core.backups.manifest import METADATA_FILE
+from hearth.core.ports.errors import StorageOpenError
+from hearth.store.data_directory import POSTGRES_ID_FILE
+from hearth.store.metadata.backends import import_postgres
+from hearth.store.sql.migrate import load_migrations
+from hearth.store.sql.sqlite import SqliteEngine
+from hearth.store.transfer.state import write_atomic
+
+if TYPE_CHECKING:
+    from hearth.store.sql.postgres import PostgresEngine
+
+_MODULUS = 1 << 256
+
+
+class TableChecksum(Struct, frozen=True):
+    """The number of rows in a table, and a hash of them that does not depend on their order."""
+
+    rows: int
+    hash: str
+
+
+TableChecksums = dict[str, TableChecksum]
+
+
+def claim_target(new: Path, address: str, known: str, former: str) -> None:
+    """Claim a database for the new metadata, so that no other server uses it meanwhile.
+
+    `known` is the ID of the database that the server uses now, and `former` that of one which it
+    used before an earlier move. Raises `StorageOpenError`.
+    """
+    id_file = new / POSTGRES_ID_FILE
+    if not id_file.exists():
+        write_atomic(id_file, f"{former or secrets.token_hex(16)}\n".encode())
+    id = _read_id(id_file)
+    if known and _get_database_id(address) == known:
+        raise StorageOpenError("Both settings files name the same PostgreSQL database.")
+    _target_engine(address, id).connect(write=True).close()
+
+
+class DatabaseLock:
+    """A PostgreSQL database that no other server can use until `close`."""
+
+    def __init__(self, data: Path, address: str) -> None:
+        """`data` is the directory that the database belongs to. Raises `StorageOpenError`."""
+        engine = import_postgres()(address, _read_id(data / POSTGRES_ID_FILE), new=False)
+        self._connection = engine.connect(write=True)
+        self._pid = self._connection.one("SELECT pg_backend_pid()")
+
+    def require_held(self) -> None:
+        """Raise `StorageOpenError` if another server could use the database meanwhile."""
+        if self._connection.one("SELECT pg_backend_pid()") != self._pid:
+            raise StorageOpenError(
+                "Another Hearth has used the database, or the connection was lost. Nothing"
+                " was switched. Stop Hearth on all machines, and repeat the command."
+            )
+
+    def clear_cluster_state(self) -> None:
+        """Forget what the nodes of a cluster share: it names the places of messages and files."""
+        self._connection.execute("DROP TABLE IF EXISTS hearth_shared, hearth_voters")
+
+    def close(self) -> None:
+        """Give the database back."""
+        self._connection.close()
+
+
+def copy_metadata(
+    data: Path,
+    new: Path,
+    source_url: str | None,
+    target_url: str | None,
+    checkpoint: Callable[[int], None],
+) -> tuple[TableChecksums, TableChecksums]:
+    """Copy all metadata, and return what both sides have. Nobody writes to them meanwhile.
+
+    `source_url` and `target_url` are the addresses of the databases; None means SQLite. Raises
+    `StorageOpenError`, `StorageFullError`, `DatabaseUnavailableError`.
+    """
+    stage = new / METADATA_FILE
+    stage.unlink(missing_ok=True)
+    source = _readonly_engine(data, source_url)
+    try:
+        _require_current(source)
+        with closing(source.open_snapshot()) as snapshot:
+            snapshot.begin()
+            stage.touch(0o600)
+            snapshot.copy(stage, checkpoint)
+        columns = _columns(stage)
+        before = _checksum_tables(source, columns)
+    except Exception as error:  # noqa: BLE001 - raised again
+        _raise_translated(source, error)
+    target = _readonly_engine(new, target_url)
+    try:
+        if target_url is not None:
+            _target_engine(target_url, _read_id(new / POSTGRES_ID_FILE)).load_sqlite(
+                stage, overwrite=True
+            )
+            stage.unlink()
+        return before, _checksum_tables(target, columns)
+    except Exception as error:  # noqa: BLE001 - raised again
+        _raise_translated(target, error)
+
+
+def _raise_translated(engine: "SqliteEngine | PostgresEngine", error: Exception) -> NoReturn:
+    """Raise an error of the ports if `engine` knows one for `error`, else `error`."""
+    if (translated := engine.translate_error(error)) is error:
+        raise error
+    raise translated from error
+
+
+def _read_id(path: Path) -> str:
+    return path.read_text().strip() if path.exists() else ""
+
+
+def _get_database_id(address: str) -> str:
+    """Return the ID of the data directory that a database belongs to, or an empty text."""
+    with closing(
+        import_postgres()(address, "", new=False, readonly=True).connect(False)
+    ) as connection:
+        known = connection.one("SELECT to_regclass('hearth_server') IS NOT NULL")
+        found = connection.one("SELECT id FROM hearth_server") if known and known[0] else None
+    return "" if found is None else found[0]
+
+
+def _target_engine(address: str, id: str) -> "PostgresEngine":
+    return import_postgres()(address, id, new=True)
+
+
+def _readonly_engine(folder: Path, address: str | None) -> "SqliteEngine | PostgresEngine":
+    """Return the engine with the metadata of a folder, for reading only."""
+    if address is None:
+        return SqliteEngine(folder / METADATA_FILE, readonly=True)
+    return import_postgres()(address, "", new=False, readonly=True)
+
+
+def _require_current(engine: "SqliteEngine | PostgresEngine") -> None:
+    """Raise `StorageOpenError` if another version of Hearth has written these metadata."""
+    with closing(engine.connect(write=False)) as connection:
+        text = "SELECT name FROM _sqlite_migrations WHERE migration_set = 'hearth'"
+        applied = {name for (name,) in connection.all(text)}
+    if applied != {each.name for each in load_migrations()}:
+        raise StorageOpenError(
+            "The metadata were written by another version of Hearth. Start this version once with"
+            " the present settings, stop it, and repeat the command."
+        )
+
+
+def _columns(stage: Path) -> list[tuple[str, list[str]]]:
+    """Return the columns of each table."""
+    from hearth.store.sql.postgres_copy import list_tables
+
+    with closing(sqlite3.connect(stage)) as copy:
+        return sorted(list_tables(copy))
+
+
+def _checksum_tables(
+    engine: "SqliteEngine | PostgresEngine", columns: list[tuple[str, list[str]]]
+) -> TableChecksums:
+    found: TableChecksums = {}
+    with closing(engine.open_snapshot()) as snapshot:
+        snapshot.begin()
+        for table, names in columns:
+            count = total = 0
+            for rows in snapshot.rows(table, names):
+                count += len(rows)
+                for row in rows:
+                    digest = hashlib.sha256(repr([*map(_normalize, row)]).encode()).digest()
+                    total += int.from_bytes(digest)
+            found[table] = TableChecksum(count, f"{total % _MODULUS:064x}")
+    return found
+
+
+def _normalize(value: Any) -> Any:
+    """Return a value in the form that both engines have. PostgreSQL stores no character NUL."""
+    if isinstance(value, str):
+        return value.replace("\0", "\ufffd")
+    return value

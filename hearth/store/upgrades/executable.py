@@ -1,0 +1,116 @@
+"""Replaces the executable of Hearth, and keeps the one before it for a rollback.
+
+    FILE.new             the next program, until it has passed all tests
+    FILE.previous        the program that the last upgrade has replaced
+    FILE.previous.json   its version, and the data that it can open
+
+They lie beside the executable, not in the data directory: root runs this program, and the server's
+user must not be able to choose it.
+"""
+
+import fcntl
+import os
+from collections.abc import Generator
+from contextlib import contextmanager, suppress
+from pathlib import Path
+from stat import S_IMODE
+
+import msgspec
+from msgspec import Struct
+
+from hearth import __version__
+from hearth.core.ports.errors import StorageOpenError
+from hearth.store.filesystem import FileCopier, digest_file, fsync_dir
+from hearth.store.transfer.state import write_atomic
+from hearth.store.upgrades.metadata import Schema, known_schema
+
+
+class PreviousVersion(Struct, frozen=True):
+    """A program that was replaced: its version, its migrations, and the hashes of both files."""
+
+    version: str
+    schema: Schema
+    sha256: str
+    successor: str
+
+
+class Executable:
+    """The executable at `path`, which is this version."""
+
+    def __init__(self, path: Path) -> None:
+        self.path = path = path.resolve()
+        self.previous_path = Path(f"{path}.previous")
+        self._info_path = Path(f"{path}.previous.json")
+        self._candidate_path = Path(f"{path}.new")
+
+    @contextmanager
+    def lock(self) -> Generator[None]:
+        """Keep other upgrades and rollbacks away during the block. Raises `StorageOpenError`."""
+        folder = self.path.parent
+        if not os.access(folder, os.W_OK):
+            raise StorageOpenError(
+                f"You cannot replace {self.path}. Run the command as its owner or root."
+            )
+        descriptor = os.open(folder, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
+        try:
+            try:
+                fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            except BlockingIOError:
+                raise StorageOpenError(
+                    "Another upgrade or rollback is running. Wait for it."
+                ) from None
+            yield
+        finally:
+            os.close(descriptor)
+
+    @contextmanager
+    def stage(self, file: Path) -> Generator[Path]:
+        """Return a copy of `file`, which nobody can exchange between its test and its use."""
+        self._candidate_path.unlink(missing_ok=True)
+        try:
+            FileCopier(self.path.parent).copy(file, self._candidate_path)
+            yield self._candidate_path
+        finally:
+            self._candidate_path.unlink(missing_ok=True)
+
+    def copy_permissions(self) -> None:
+        """Give the candidate the owner and the rights of the program, so that it can be run."""
+        found = self.path.stat()
+        with suppress(PermissionError):
+            os.chown(self._candidate_path, found.st_uid, found.st_gid)
+        self._candidate_path.chmod(S_IMODE(found.st_mode))
+
+    def replace(self) -> bool:
+        """Keep the program, and give the candidate its name. Return False if both are equal."""
+        old, new = digest_file(self.path).sha256, digest_file(self._candidate_path).sha256
+        if old == new:
+            return False
+        self.previous_path.unlink(missing_ok=True)
+        FileCopier(self.path.parent).copy(self.path, self.previous_path)
+        self.previous_path.chmod(S_IMODE(self.path.stat().st_mode))
+        with suppress(PermissionError):
+            os.chown(self.previous_path, self.path.stat().st_uid, self.path.stat().st_gid)
+        previous = PreviousVersion(__version__, known_schema(), old, new)
+        write_atomic(self._info_path, msgspec.json.encode(previous, order="sorted"))
+        self._info_path.chmod(0o644)
+        for path in (self.previous_path, self._candidate_path):
+            with path.open("rb") as file:
+                os.fsync(file.fileno())
+        self._candidate_path.replace(self.path)
+        fsync_dir(self.path.parent)
+        return True
+
+    def previous(self) -> PreviousVersion | None:
+        """Return the program that this one has replaced, if it is still there and undamaged."""
+        with suppress(OSError, msgspec.DecodeError):
+            info = msgspec.json.decode(self._info_path.read_bytes(), type=PreviousVersion)
+            found = digest_file(self.previous_path).sha256, digest_file(self.path).sha256
+            if found == (info.sha256, info.successor):
+                return info
+        return None
+
+    def roll_back(self) -> None:
+        """Give the previous program its name again."""
+        self.previous_path.replace(self.path)
+        fsync_dir(self.path.parent)
+        self._info_path.unlink()

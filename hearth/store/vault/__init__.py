@@ -1,1 +1,0 @@
-"""Encrypted backups at a place: a folder, a bucket or an SFTP server."""

@@ -1,0 +1,1 @@
+"""Small asyncio and operating system helpers for every layer except core."""

@@ -1,0 +1,42 @@
+"""Gathers items that come at nearly the same time, so that one task handles many of them."""
+
+import asyncio
+from collections.abc import Awaitable, Callable
+from contextlib import nullcontext
+from typing import Generic, TypeVar
+
+from hearth.util.tasks import BackgroundTasks
+
+T = TypeVar("T")
+
+
+class Batcher(Generic[T]):
+    """Batches of at most `max_size` items. A batch takes items until its task begins to work.
+
+    The tasks begin in the order of their items. With `sequential`, each also waits for the one
+    before.
+    """
+
+    def __init__(
+        self, tasks: BackgroundTasks, name: str, max_size: int, *, sequential: bool = False
+    ) -> None:
+        self._tasks, self._name, self._max_size = tasks, name, max_size
+        self._lock = asyncio.Lock() if sequential else nullcontext()
+        self._open: tuple[list[T], asyncio.Task[None]] | None = None
+
+    def add(self, item: T, handler: Callable[[list[T]], Awaitable[None]]) -> asyncio.Task[None]:
+        """Return the task that gives `item` to `handler`. Other items share it, so never cancel it.
+
+        All callers must pass the same `handler`.
+        """
+        if self._open is None or len(self._open[0]) >= self._max_size:
+            items: list[T] = []
+            self._open = items, self._tasks.start(self._run(items, handler), name=self._name)
+        self._open[0].append(item)
+        return self._open[1]
+
+    async def _run(self, items: list[T], handler: Callable[[list[T]], Awaitable[None]]) -> None:
+        async with self._lock:
+            if self._open is not None and self._open[0] is items:
+                self._open = None
+            await handler(items)

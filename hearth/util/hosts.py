@@ -1,0 +1,84 @@
+"""Tells host names and IP addresses apart, and those of private networks from public ones."""
+
+from ipaddress import IPv4Address, IPv6Address, ip_address, ip_network
+
+PRIVATE_NETWORKS = tuple(
+    ip_network(each)
+    for each in (
+        "10.0.0.0/8",
+        "172.16.0.0/12",
+        "192.168.0.0/16",
+        "100.64.0.0/10",  # Many VPNs use these addresses.
+        "127.0.0.0/8",
+        "fc00::/7",
+        "::1/128",
+    )
+)
+
+PRIVATE_DOMAINS = ("local", "lan", "home", "home.arpa", "internal", "localhost")
+"""Endings that no name on the internet has."""
+
+
+def parse_ip(host: str) -> IPv4Address | IPv6Address | None:
+    """Return a host as an IP address, or None if it is none."""
+    try:
+        return None if "%" in host else ip_address(host)
+    except ValueError:
+        return None
+
+
+def is_hostname(host: str) -> bool:
+    """Return whether a text is a host name in ASCII."""
+    return has_labels(host) and not host.rpartition(".")[2].isdecimal()
+
+
+def has_labels(host: str) -> bool:
+    """Return whether a text has the form of a host name. Its last part may be a number."""
+    return len(host) <= 253 and all(
+        0 < len(label) < 64 and label.isascii() and label.replace("-", "").isalnum()
+        for label in host.split(".")
+    )
+
+
+def normalize_host(text: str) -> str:
+    """Return a host name or an IP address as certificates contain it. Raises ValueError."""
+    if (address := parse_ip(text)) is not None:
+        return str(address)
+    name = text.lower().removesuffix(".")
+    # Python's codec for other letters follows older rules than browsers, so it is not used.
+    if not is_hostname(name):
+        raise ValueError("no host")
+    return name
+
+
+def is_in_domain(name: str, domain: str) -> bool:
+    """Return whether a name is this domain, or lies in it."""
+    return f".{name}".lower().endswith(f".{domain}".lower())
+
+
+def is_private(host: str) -> bool:
+    """Return whether a name or an address can exist in private networks only."""
+    address = parse_ip(host)
+    if address is None:
+        return any(is_in_domain(host, domain) for domain in PRIVATE_DOMAINS)
+    return any(address in network for network in PRIVATE_NETWORKS)
+
+
+def loopback_address(host: str) -> str | None:
+    """Return the address of a host that only this machine can reach, or None for other hosts."""
+    address = parse_ip(host)
+    if address is None:
+        return "127.0.0.1" if is_in_domain(host, "localhost") else None
+    return host if address.is_loopback else None
+
+
+def format_host_port(host: str, port: int) -> str:
+    """Return HOST:PORT, with brackets around an IPv6 address."""
+    return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
+
+
+def format_origin(scheme: str, host: str, port: int) -> str:
+    """Return the URL of a host, without the port if it is the usual one."""
+    return f"{scheme}://{format_host_port(host, port)}".removesuffix(
+        ":443" if scheme == "https" else ":80"
+    )

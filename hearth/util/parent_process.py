@@ -1,0 +1,22 @@
+"""Ends a process together with the process that started it."""
+
+import contextlib
+import ctypes
+import os
+import signal
+
+from hearth.util.priority import prefer_oom_kill
+
+_PR_SET_PDEATHSIG = 1
+
+
+def exit_with_parent(parent: int, *, serves_clients: bool = False) -> bool:
+    """Let the kernel kill this process when `parent` dies; return False if it is dead already.
+
+    Unless the process `serves_clients`, it is also the first to go if memory runs out.
+    """
+    if not serves_clients:
+        prefer_oom_kill()
+    with contextlib.suppress(OSError, AttributeError):
+        ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, signal.SIGKILL)
+    return os.getppid() == parent

@@ -1,0 +1,41 @@
+"""Lets helper processes yield CPU time and memory to the server, and measures idle time."""
+
+import os
+import sys
+import time
+from contextlib import suppress
+from pathlib import Path
+
+
+def set_idle_priority() -> None:
+    """Let every other task interrupt this thread, and the threads that it starts later.
+
+    A merely nice task can keep its core for milliseconds. Never call this in the server itself: on
+    a full machine, the thread would wait for seconds while it holds the interpreter lock.
+    """
+    with suppress(OSError):  # A sandbox can forbid it.
+        if sys.platform == "linux":
+            os.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))
+        else:
+            os.nice(19)
+
+
+def prefer_oom_kill() -> None:
+    """Ask the kernel to kill this process before the server if memory runs out."""
+    with suppress(OSError):
+        Path("/proc/self/oom_score_adj").write_text("1000")
+
+
+def cpu_idle_s() -> float:
+    """Return the seconds for which the cores of this process have been idle together. Linux only.
+
+    If the system does not tell, one core counts as always idle.
+    """
+    names = {f"cpu{core}" for core in os.sched_getaffinity(0)}
+    try:
+        rows = [line.split() for line in Path("/proc/stat").read_text().splitlines()]
+    except OSError:
+        rows = []
+    # The columns are the time without work, and the time of waiting for the disk.
+    ticks = sum(int(row[4]) + int(row[5]) for row in rows if row and row[0] in names)
+    return ticks / os.sysconf("SC_CLK_TCK") if ticks else time.monotonic()

@@ -1,0 +1,108 @@
+"""Zip files that are written beside the event loop, a piece at a time."""
+
+import asyncio
+import errno
+import os
+import zipfile
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from pathlib import Path
+from types import TracebackType
+from typing import IO, Self, TypeVar
+
+T = TypeVar("T")
+
+TEMP_SUFFIX = ".new"
+"""Ending of a file that is not complete yet."""
+
+
+class ZipWriter:
+    """A zip file at `path`, readable by its owner only. Use it with `async with`.
+
+    The file appears, flushed to disk, when the block ends without an error. Else nothing stays.
+    One thread does all work, in order. Only the current piece and the list of names are in memory.
+    Raises OSError, with ENOSPC also if less than `reserve_bytes` would stay free.
+    """
+
+    def __init__(self, path: Path, *, reserve_bytes: int = 0) -> None:
+        self._path = path
+        self._temp_path = path.with_name(path.name + TEMP_SUFFIX)
+        self._reserve_bytes = reserve_bytes
+        self._thread = ThreadPoolExecutor(max_workers=1, thread_name_prefix="archive")
+        self._name: str | None = None
+
+    async def run(self, work: Callable[[], T]) -> T:
+        """Return the result of `work`, which runs in the archive's thread."""
+        return await asyncio.get_running_loop().run_in_executor(self._thread, work)
+
+    async def write(self, name: str, data: bytes, *, compress: bool = True) -> None:
+        """Append to the file `name`. A file is complete once another one is written.
+
+        `packed=False` stores a file uncompressed, for images and others that are compressed.
+        """
+        await self.run(lambda: self._write(name, data, compress))
+
+    async def __aenter__(self) -> Self:
+        try:
+            await self.run(self._open)
+        except BaseException:
+            self._thread.shutdown(wait=False)
+            raise
+        return self
+
+    async def __aexit__(
+        self,
+        kind: type[BaseException] | None,
+        error: BaseException | None,
+        trace: TracebackType | None,
+    ) -> None:
+        try:
+            await self.run(self._finish if kind is None else self._discard)
+        finally:
+            self._thread.shutdown(wait=False)
+
+    def _open(self) -> None:
+        self._temp_path.parent.mkdir(mode=0o700, exist_ok=True)
+        descriptor = os.open(self._temp_path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
+        self._file = os.fdopen(descriptor, "wb")
+        self._zip = zipfile.ZipFile(self._file, "w", zipfile.ZIP_DEFLATED)
+        self._entry: IO[bytes] | None = None
+
+    def _write(self, name: str, data: bytes, compress: bool) -> None:
+        stats = os.statvfs(self._temp_path)
+        if stats.f_bavail * stats.f_frsize < self._reserve_bytes + len(data):
+            raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
+        if self._entry is None or name != self._name:
+            if self._entry is not None:
+                self._entry.close()
+            self._name = name
+            self._zip.compression = zipfile.ZIP_DEFLATED if compress else zipfile.ZIP_STORED
+            # The length is not known yet, and files above 4 GiB need the larger form.
+            self._entry = self._zip.open(name, "w", force_zip64=True)
+        self._entry.write(data)
+
+    def _finish(self) -> None:
+        try:
+            if self._entry is not None:
+                self._entry.close()
+            self._zip.close()
+            self._file.flush()
+            os.fsync(self._file.fileno())
+        except BaseException:
+            self._discard()
+            raise
+        self._file.close()
+        self._temp_path.replace(self._path)
+        folder = os.open(self._path.parent, os.O_RDONLY)
+        try:
+            os.fsync(folder)
+        finally:
+            os.close(folder)
+
+    def _discard(self) -> None:
+        self._temp_path.unlink(missing_ok=True)
+        for each in (self._entry, self._zip, self._file):
+            if each is not None:
+                with suppress(OSError, ValueError):  # The file is given up; it need not be flushed.
+                    each.close()

@@ -1,1 +1,0 @@
-"""State that operations act on: homes, scopes, and the gate that every call passes."""

@@ -1,0 +1,375 @@
+"""Tools for every measurement: processes, CPU and memory, the load generator, and results."""
+
+from __future__ import annotations
+
+import json
+import math
+import os
+import platform
+import select
+import shutil
+import signal
+import socket
+import statistics
+import subprocess
+import sys
+import time
+from collections.abc import Sequence
+from pathlib import Path
+from types import TracebackType
+from typing import Any, Self
+
+from perf.support.metrics import METRICS, MetricLabel
+from tests.support.paths import ROOT
+
+PERF = ROOT / "perf"
+BUILD = PERF / ".build"
+RESULTS = PERF / "results.json"
+RESULTS_PAGE = PERF / "RESULTS.md"
+
+CORES = sorted(os.sched_getaffinity(0))
+SERVER_CORE, LOAD_CORE = CORES[0], CORES[-1]
+
+
+class BenchmarkError(Exception):
+    """The measurement did not do what it should. Nothing is recorded."""
+
+
+# ---- processes ----
+
+
+def compile_program(name: str) -> Path:
+    """Return the program made from perf/c/NAME.c and NAME/, and compile it if it is missing or
+    outdated.
+    """
+    source, program = PERF / "c" / f"{name}.c", BUILD / name
+    newest = max(each.stat().st_mtime for each in (source, *source.with_suffix("").glob("*.h")))
+    if not program.exists() or program.stat().st_mtime < newest:
+        compiler = shutil.which("gcc") or shutil.which("cc")
+        if compiler is None:
+            raise BenchmarkError("a C compiler is needed: apt-get install gcc")
+        BUILD.mkdir(exist_ok=True)
+        command = [compiler, "-std=gnu11", "-O2", "-Wall", "-Wextra", "-o", str(program)]
+        subprocess.run([*command, str(source), "-lm"], check=True)
+    return program
+
+
+def module_command(module: str, *args: object) -> list[str]:
+    """Return the command that runs a module of this checkout, even if another one is installed."""
+    return ["env", f"PYTHONPATH={ROOT}", sys.executable, "-P", "-m", module, *map(str, args)]
+
+
+def free_port() -> int:
+    with socket.socket() as probe:
+        probe.bind(("127.0.0.1", 0))
+        return int(probe.getsockname()[1])
+
+
+def descendants(pid: int) -> list[int]:
+    """Return the IDs of a process and its living descendants."""
+    found = [pid]
+    for parent in found:
+        for task in Path(f"/proc/{parent}/task").glob("*/children"):
+            try:
+                found += map(int, task.read_text().split())
+            except OSError:
+                continue
+    return found
+
+
+def cpu_ns(pid: int) -> int:
+    """Return the CPU time of a process and its children, from the scheduler's clock."""
+    total = 0
+    for each in descendants(pid):
+        try:
+            total += time.clock_gettime_ns((~each << 3) | 2)  # clock_getcpuclockid(3)
+        except OSError:
+            continue
+    return total
+
+
+def rss_bytes(pid: int, kind: str = "VmRSS") -> int:
+    """Return the memory of a process and its children. `RssAnon` leaves out mapped files."""
+    total = 0
+    for each in descendants(pid):
+        for line in Path(f"/proc/{each}/status").read_text().splitlines():
+            if line.startswith(f"{kind}:"):
+                total += int(line.split()[1]) * 1024
+    return total
+
+
+class PinnedProcess:
+    """A pinned child process. Leaving the `with` block ends it by its ID."""
+
+    def __init__(self, command: list[str], *cores: int, **options: Any) -> None:
+        self.command = command
+        self.child = subprocess.Popen(
+            ["taskset", "-c", ",".join(map(str, cores)), *command],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            text=True,
+            bufsize=1,
+            **options,
+        )
+        self.pid = self.child.pid
+
+    def line(self, seconds: float) -> str:
+        """Return the next printed line. Raise Failed after the timeout."""
+        assert self.child.stdout is not None
+        ready, _, _ = select.select([self.child.stdout], [], [], seconds)
+        text = self.child.stdout.readline() if ready else ""
+        if not text:
+            code = self.child.poll()
+            raise BenchmarkError(
+                f"no answer in {seconds:.0f} s (exit {code}): {' '.join(self.command)}"
+            )
+        return text.strip()
+
+    def stop(self, seconds: float = 15) -> int:
+        if self.child.poll() is None:
+            self.child.send_signal(signal.SIGTERM)
+            try:
+                self.child.wait(seconds)
+            except subprocess.TimeoutExpired:
+                self.child.kill()
+                self.child.wait()
+        for pipe in (self.child.stdin, self.child.stdout):
+            if pipe is not None:
+                pipe.close()
+        return self.child.returncode
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(
+        self,
+        kind: type[BaseException] | None,
+        error: BaseException | None,
+        at: TracebackType | None,
+    ) -> None:
+        self.stop()
+
+
+class Server(PinnedProcess):
+    """A server on the server core.
+
+    It is ready when it prints "ready http://…", or else when its port accepts connections.
+    `ready_seconds` counts from `begun`.
+    """
+
+    def __init__(
+        self,
+        name: str,
+        command: list[str],
+        port: int,
+        speaks: bool = True,
+        cores: Sequence[int] = (SERVER_CORE,),
+        **options: Any,
+    ) -> None:
+        self.begun = time.monotonic()
+        super().__init__(command, *cores, **options)
+        self.name, self.host, self.port = name, "127.0.0.1", port
+        try:
+            while speaks and not self.line(60).startswith("ready http://"):
+                pass
+            if not speaks:
+                self.reach(self.begun + 60)
+        except BenchmarkError:
+            self.stop()
+            raise
+        self.ready_seconds = time.monotonic() - self.begun
+
+    def reach(self, until: float) -> None:
+        while time.monotonic() < until and self.child.poll() is None:
+            try:
+                socket.create_connection((self.host, self.port), 5).close()
+                return
+            except ConnectionRefusedError:
+                time.sleep(0.05)
+        raise BenchmarkError(f"{self.name} does not accept: {' '.join(self.command)}")
+
+    def kill(self) -> None:
+        """Kill the server (SIGKILL)."""
+        self.child.kill()
+        self.child.wait()
+
+    def cpu_ns(self) -> int:
+        return cpu_ns(self.pid)
+
+    def rss_bytes(self) -> int:
+        return rss_bytes(self.pid)
+
+
+class LoadGenerator(PinnedProcess):
+    """A load generator for one server. c/load.c describes its commands."""
+
+    def __init__(self, server: Server, *cores: int) -> None:
+        command = [str(compile_program("load")), server.host, str(server.port)]
+        super().__init__(command, *(cores or (LOAD_CORE,)))
+        self.server = server
+
+    def ask(self, command: str, within: float = 120, **values: object) -> dict[str, Any]:
+        """Send one command and return the answer. Raise Failed if it is not ok."""
+        pairs = "".join(f" {key}={value}" for key, value in values.items())
+        assert self.child.stdin is not None
+        self.child.stdin.write(f"{command}{pairs}\n")
+        answer = json.loads(self.line(within + 30))
+        if not answer["ok"]:
+            raise BenchmarkError(f"{self.server.name}: {command}{pairs}: {json.dumps(answer)}")
+        return answer
+
+    def open(self, n: int, tokens: Path, wait: float = 120, **values: object) -> dict[str, Any]:
+        return self.ask("open", wait, n=n, tokens=tokens, wait=wait, **values)
+
+    def run(self, wait: float = 120, **values: object) -> dict[str, Any]:
+        """Run the load, add the server's CPU time as `cpu_us`, and check the counts."""
+        seconds = float(str(values.get("seconds", 0)))
+        before = self.server.cpu_ns()
+        answer = self.ask("run", wait + seconds, wait=wait, **values)
+        answer["cpu_us"] = (self.server.cpu_ns() - before) / 1000
+        wanted = answer["messages"] * int(str(values.get("expect", 0)))
+        if answer["deliveries"] != wanted:
+            raise BenchmarkError(
+                f"{self.server.name}: {answer['deliveries']} deliveries, not {wanted}"
+            )
+        return answer
+
+
+def evict_page_cache(place: Path) -> None:
+    """Remove files that nobody has open from the page cache. Programs stay there."""
+    os.sync()
+    files = [path for path in place.rglob("*") if path.is_file()]
+    for path in files:
+        file = os.open(path, os.O_RDONLY)
+        os.posix_fadvise(file, 0, 0, os.POSIX_FADV_DONTNEED)
+        os.close(file)
+    largest = str(max(files, key=lambda path: path.stat().st_size))
+    command = ["fincore", "--bytes", "--noheadings", "--output", "RES", largest]
+    left = int(subprocess.run(command, check=True, capture_output=True, text=True).stdout)
+    if left > 1 << 20:
+        raise BenchmarkError(f"{left} bytes of {largest} stay in the page cache")
+
+
+# ---- figures ----
+
+
+def median(values: list[float]) -> float:
+    return statistics.median(values)
+
+
+def format_spread(values: list[float], digits: int = 2) -> str:
+    """Return median and range, as in RESULTS.md."""
+    low, high = min(values), max(values)
+    if len(values) == 1:
+        return f"{low:.{digits}f}"
+    return f"{median(values):.{digits}f} ({low:.{digits}f} to {high:.{digits}f})"
+
+
+def upper_bound(ratios: list[float]) -> float:
+    """Return the upper end of the two-sided 95 % confidence interval of the geometric mean."""
+    logs = [math.log(ratio) for ratio in ratios]
+    if len(logs) < 2:
+        return math.inf
+    t = {1: 12.71, 2: 4.30, 3: 3.18, 4: 2.78, 9: 2.26, 19: 2.09}
+    factor = t[max(key for key in t if key <= len(logs) - 1)]
+    return math.exp(statistics.mean(logs) + factor * statistics.stdev(logs) / math.sqrt(len(logs)))
+
+
+def rotate_order(count: int, names: list[str]) -> list[list[str]]:
+    """Return the order of each round: all names, starting with another one each time."""
+    return [names[i % len(names) :] + names[: i % len(names)] for i in range(count)]
+
+
+def describe_machine() -> str:
+    model = "unknown CPU"
+    for line in Path("/proc/cpuinfo").read_text().splitlines():
+        if line.startswith("model name"):
+            model = line.split(":", 1)[1].strip()
+            break
+    python = platform.python_version()
+    return f"{len(CORES)} × {model}, Linux {platform.release()}, Python {python}"
+
+
+# ---- results ----
+
+
+def load_results() -> dict[str, Any]:
+    return json.loads(RESULTS.read_text()) if RESULTS.exists() else {}
+
+
+def record(name: str, **fields: object) -> None:
+    """Store one figure and write RESULTS.md. An earlier note stays."""
+    rows = load_results()
+    old = rows.get(name, {})
+    rows[name] = {"note": old.get("note", ""), **fields}
+    RESULTS.write_text(json.dumps(rows, indent=1, ensure_ascii=False) + "\n")
+
+
+def annotate(name: str, note: str) -> None:
+    rows = load_results()
+    if name not in rows:
+        raise BenchmarkError(f"{name} has no result to put a note on")
+    rows[name]["note"] = note
+    RESULTS.write_text(json.dumps(rows, indent=1, ensure_ascii=False) + "\n")
+
+
+def render() -> None:
+    """Write RESULTS.md from results.json."""
+    rows = load_results()
+    plain = [name for name in METRICS if name in rows and not name.startswith("year.")]
+    lived = [f"year.{name}" for name in METRICS if f"year.{name}" in rows]
+    lived += [name for name in METRICS if name in rows and name.startswith("year.")]
+    dates = sorted({rows[name]["date"] for name in (*plain, *lived)})
+    out = [
+        "# Results",
+        "",
+        "`make bench` writes this page, and [README.md](README.md) explains each scenario.",
+        "A value is the median of interleaved rounds, with the range in brackets. The unit × is a",
+        "ratio to the peer that the measure names, in the same run. **Bold** values miss the goal.",
+        "A goal in brackets is the one after that.",
+        "",
+        *_table(rows, plain),
+        "",
+        "## With a year of data",
+        "",
+        "The server also holds 1,000,000 messages and 10,000 files of 200 people.",
+        "",
+        *_table(rows, lived),
+        "",
+        f"Measured from {dates[0]} to {dates[-1]} on {'; '.join(_machines(rows, plain + lived))}.",
+    ]
+    limits = {_name(name): rows[name]["note"] for name in (*lived, *plain) if rows[name]["note"]}
+    if limits:
+        out += ["", "## Limits today", "", "| Figure | Limit |", "| --- | --- |"]
+        out += [f"| {name.scenario}: {name.measure} | {note} |" for name, note in limits.items()]
+    RESULTS_PAGE.write_text("\n".join(out) + "\n")
+
+
+def _name(key: str) -> MetricLabel:
+    return METRICS.get(key) or METRICS[key.removeprefix("year.")]
+
+
+def _machines(rows: dict[str, Any], names: list[str]) -> list[str]:
+    return sorted({rows[name]["machine"] for name in names})
+
+
+def _table(rows: dict[str, Any], names: list[str]) -> list[str]:
+    out = [
+        "| Area | Scenario | Measure | Unit | Value | Goal | Command |",
+        "| --- | --- | --- | --- | --- | --- | --- |",
+    ]
+    for key in names:
+        row, name = rows[key], _name(key)
+        value = row["result"].partition("; ")[0]
+        value = f"**{value}**" if row["met"] is False else value
+        command = row["command"].removeprefix("python perf/run.py ")
+        command = f"'{command}'" if " " in command else command
+        out.append(
+            f"| {name.area} | {name.scenario} | {name.measure} | {name.unit} | {value} "
+            f"| {row['goal']} | `make bench ARGS={command}` |"
+        )
+    return out
+
+
+def progress(text: str) -> None:
+    print(text, flush=True, file=sys.stderr)

@@ -1,0 +1,58 @@
+"""The media server alone, controlled by lines of JSON, for perf/scenarios/voice/forwarding.py.
+
+sfu_server.py PORT LOUDEST; each line {"room", "user", "offer"} gets the reply {"answer"}.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import sys
+from collections.abc import Mapping
+
+import uvloop
+
+from hearth.core.voice.ports import MediaKind, MediaPeer, MediaPermissions
+from hearth.sfu.sfu import Sfu
+from hearth.util.memory import collect_and_freeze, tune_gc
+
+
+class NullListener:
+    """A listener that ignores all reports."""
+
+    def on_speaking(self, peer: MediaPeer, flags: int) -> None: ...
+
+    def on_streams_changed(self, peer: MediaPeer) -> None: ...
+
+    def on_slot_mapped(
+        self, peer: MediaPeer, mid: str, user_id: int | None, ssrc: int, kind: MediaKind
+    ) -> None: ...
+
+    def on_lost(self, peer: MediaPeer, reason: str) -> None: ...
+
+    def on_crashed(self, peer: MediaPeer) -> None: ...
+
+    def on_demand(self, peer: MediaPeer, wanted: Mapping[int, int]) -> None: ...
+
+
+async def serve(port: int, loudest: int) -> None:
+    sfu = Sfu(NullListener(), loudest=loudest)
+    await sfu.open("127.0.0.1", port)
+    await sfu.load_webrtc()
+    # Load the module in advance, as a voice process does (hearth/sfu/worker.py).
+    tune_gc()
+    collect_and_freeze()
+    reader = asyncio.StreamReader(limit=1 << 20)
+    loop = asyncio.get_running_loop()
+    await loop.connect_read_pipe(lambda: asyncio.StreamReaderProtocol(reader), sys.stdin)
+    print(f"ready http://127.0.0.1:{port}", flush=True)
+    while line := await reader.readline():
+        asked = json.loads(line)
+        may = MediaPermissions(audio_in=True, audio_out=True, video_in=True, priority=False)
+        peer = sfu.join(asked["room"], asked["user"], may)
+        print(json.dumps({"answer": await peer.offer(asked["offer"])}), flush=True)
+    sfu.close()
+
+
+if __name__ == "__main__":
+    uvloop.run(serve(int(sys.argv[1]), int(sys.argv[2])))

@@ -1,0 +1,68 @@
+"""The collection of unused blobs after a grace period."""
+
+from hearth.actions.messages.files.assets import store_blob
+from hearth.actions.messages.files.garbage_collection import (
+    BLOB_GRACE_S,
+    IMAGE_CACHE_TTL_S,
+    collect_blobs,
+)
+from hearth.runtime.maintenance import check_stores
+from tests.actions.messages.expressions.test_emojis import make, read_image
+from tests.actions.support.app import ANN, GUILD, AppHarness
+from tests.support.samples.images import still
+
+
+async def test_only_unreferenced_blobs_are_deleted(app: AppHarness) -> None:
+    runtime = app.leader
+    emoji = await make(app)
+    orphan = (await store_blob(runtime, b"orphan")).hash
+    assert await collect_blobs(runtime) == 0
+    app.clock.seconds += BLOB_GRACE_S
+    young = (await store_blob(runtime, b"young")).hash
+    assert await collect_blobs(runtime) == 0, "not before the grace period is over"
+    app.clock.seconds += 1
+    assert await collect_blobs(runtime) == 1
+    assert await runtime.blobs.size(orphan) is None
+    assert await runtime.blobs.size(young) == 5
+    assert await read_image(app, emoji["id"]) is not None
+    await app.call("delete_guild_emoji", ANN, guild_id=GUILD, emoji_id=int(emoji["id"]))
+    assert await collect_blobs(runtime) == 1
+    app.clock.seconds += BLOB_GRACE_S
+    assert await collect_blobs(runtime) == 1
+    assert [some async for some in runtime.blobs.iter_older_than(1e12)] == [[]]
+
+
+async def test_blobs_stored_again_during_the_collection_stay(app: AppHarness) -> None:
+    runtime = app.leader
+    hash = (await store_blob(runtime, b"again")).hash
+    app.clock.seconds += BLOB_GRACE_S + 1
+    than = runtime.clock.wall() - BLOB_GRACE_S
+    assert await runtime.metadata.filter_referenced_blobs([hash]) == set()
+    assert (await store_blob(runtime, b"again")).hash == hash
+    assert not await runtime.blobs.delete(hash, than)
+
+
+async def test_unused_variants_are_deleted(app: AppHarness) -> None:
+    runtime = app.leader
+    hash = (await store_blob(runtime, still())).hash
+    for asked in range(2):
+        app.clock.seconds += IMAGE_CACHE_TTL_S
+        await runtime.blobs.touch(hash)
+        key = await runtime.images.make_variant(hash, "webp", 16, animated=False)
+        await collect_blobs(runtime)
+        assert await runtime.images.cache.size(key) is not None, asked
+    app.clock.seconds += IMAGE_CACHE_TTL_S + 1
+    await collect_blobs(runtime)
+    assert await runtime.images.cache.size(key) is None
+
+
+async def test_the_check_names_missing_blobs(app: AppHarness) -> None:
+    runtime = app.leader
+    emoji = await make(app)
+    assert [fault for fault in await check_stores(runtime) if "File" in fault] == []
+    asset = await runtime.metadata.asset(f"emojis/{emoji['id']}")
+    assert asset is not None
+    assert await runtime.blobs.delete(asset.blob, 1e12)
+    assert f"File {asset.blob.hex()} is gone, and something refers to it." in await check_stores(
+        runtime
+    )

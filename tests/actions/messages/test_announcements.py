@@ -1,0 +1,259 @@
+"""Following announcement channels and publishing, in one Runtime and in two."""
+
+from typing import Any
+
+import pytest
+from msgspec.structs import replace
+
+from hearth.actions.webhooks import crossposts
+from hearth.core.errors import (
+    ALREADY_CROSSPOSTED,
+    INVALID_FORM,
+    INVALID_MESSAGE_TYPE,
+    INVALID_WEBHOOK_TOKEN,
+    MISSING_ACCESS,
+    MISSING_PERMISSIONS,
+    RATE_LIMITED,
+    UNKNOWN_WEBHOOK,
+    WEBHOOK_WITHOUT_TOKEN,
+    WRONG_CHANNEL_TYPE,
+)
+from hearth.core.permissions import P
+from tests.actions.messages.files.test_attachments import uploaded_file
+from tests.actions.messages.test_forwards import post
+from tests.actions.messages.test_polls import question
+from tests.actions.support.accounts import operate
+from tests.actions.support.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
+from tests.actions.support.onboarding import call_in_guild
+from tests.actions.support.undo import undo
+from tests.conformance.facts import response_errors
+from tests.support.samples.components import Json
+
+
+class AnnouncementEnv:
+    """The channel #news of the house, which a guild of Bob follows."""
+
+    news: int
+    inbox: int
+    webhook: int
+
+    def __init__(self, app: AppHarness) -> None:
+        self.app = app
+
+    async def publish(self, *uploads: Any, **body: Any) -> Any:
+        """Publish a new message of Ann, and return its place."""
+        made = await post(self.app, ANN, self.news, body or {"content": "News"}, *uploads)
+        at: Any = {"channel_id": self.news, "message_id": int(made["id"])}
+        assert (await self.app.call("crosspost_message", ANN, **at))["flags"] == 1
+        assert self.app.take_events() == ["MESSAGE_UPDATE"]
+        return at
+
+    async def copies(self) -> list[Json]:
+        """Follow the journal, and return the copies that Bob reads."""
+        while await crossposts.step(self.app.leader):
+            pass
+        found = await self.app.call("list_messages", BOB, channel_id=self.inbox)
+        assert response_errors("list_messages", found) == []
+        self.app.take_events()
+        return [each for each in found if each["flags"] & 2]
+
+    async def shown(self) -> Json:
+        """Return the webhook."""
+        found = await self.app.call("get_webhook", BOB, webhook_id=self.webhook)
+        assert response_errors("get_webhook", found) == []
+        return found
+
+
+@pytest.fixture
+async def paper(app: AppHarness) -> AnnouncementEnv:
+    made = AnnouncementEnv(app)
+    news = {"name": "news", "type": 5}
+    made.news = int((await app.call("create_guild_channel", ANN, news, guild_id=GUILD))["id"])
+    made.inbox = int(
+        (await app.call("create_my_guild", BOB, {"name": "Club"}))["system_channel_id"]
+    )
+    body = {"webhook_channel_id": made.inbox}
+    followed = await app.call("follow_channel", BOB, body, channel_id=made.news)
+    assert followed["channel_id"] == str(made.news)
+    made.webhook = int(followed["webhook_id"])
+    assert app.take_events()[-3:] == [
+        "WEBHOOKS_UPDATE",
+        "GUILD_AUDIT_LOG_ENTRY_CREATE",
+        "MESSAGE_CREATE",
+    ]
+    return made
+
+
+async def test_following_creates_one_webhook_without_a_token(paper: AnnouncementEnv) -> None:
+    app, shown = paper.app, await paper.shown()
+    assert (shown["type"], shown["name"], "token" in shown) == (2, "Den #news", False)
+    assert (shown["source_guild"]["name"], shown["source_channel"]["name"]) == ("Den", "news")
+    note = (await app.call("list_messages", BOB, channel_id=paper.inbox))[0]
+    source = {"type": 0, "channel_id": str(paper.news), "guild_id": str(GUILD)}
+    assert (note["type"], note["content"], note["message_reference"]) == (12, "Den #news", source)
+    body = {"webhook_channel_id": paper.inbox}
+    again = await app.call("follow_channel", BOB, body, channel_id=paper.news)
+    assert again["webhook_id"] == shown["id"]
+    at: Any = {"webhook_id": paper.webhook}
+    await app.expect_error(WEBHOOK_WITHOUT_TOKEN, "replace_webhook_token", BOB, **at)
+    await app.expect_error(INVALID_WEBHOOK_TOKEN, "execute_webhook", 0, {}, webhook_token="", **at)
+    for error, who, source_id, target_id in (
+        (WRONG_CHANNEL_TYPE, BOB, TEXT, paper.inbox),
+        (MISSING_PERMISSIONS, BOB, paper.news, TEXT),
+        (MISSING_ACCESS, ANN, paper.news, paper.inbox),
+        (INVALID_FORM, ANN, paper.news, paper.news),
+    ):
+        body = {"webhook_channel_id": target_id}
+        await app.expect_error(error, "follow_channel", who, body, channel_id=source_id)
+
+
+async def test_edits_and_the_deletion_reach_the_copy(paper: AnnouncementEnv) -> None:
+    app = paper.app
+    await post(app, ANN, paper.news, {"content": "Not published"})
+    at = await paper.publish(await uploaded_file(app), content=f"@everyone <@{BOB}>")
+    (copy,) = await paper.copies()
+    assert (copy["author"]["username"], copy["webhook_id"]) == ("Den #news", str(paper.webhook))
+    assert (copy["mention_everyone"], copy["mentions"]) == (False, [])
+    assert copy["message_reference"]["message_id"] == str(at["message_id"])
+    assert "referenced_message" not in copy
+    await app.call("update_message", ANN, {"content": "Corrected"}, **at)
+    (edited,) = await paper.copies()
+    assert (edited["id"], edited["content"]) == (copy["id"], "Corrected")
+    assert edited["edited_timestamp"]
+    assert edited["attachments"] == copy["attachments"] != []
+    await app.call("delete_message", ANN, **at)
+    (gone,) = await paper.copies()
+    assert (gone["content"], gone["flags"]) == ("[Original Message Deleted]", 2 | 8)
+    assert gone["attachments"] == []
+    assert await app.leader.metadata.file(int(copy["attachments"][0]["id"])) is None
+
+
+async def test_a_restored_original_fills_its_copy_again(paper: AnnouncementEnv) -> None:
+    app, at = paper.app, await paper.publish()
+    before = await paper.copies()
+    await app.call("delete_message", CAT, **at)
+    assert await paper.copies() != before
+    await undo(app)
+    assert await paper.copies() == before
+
+
+async def test_a_crash_neither_loses_nor_repeats_a_copy(paper: AnnouncementEnv) -> None:
+    runtime, at = paper.app.leader, await paper.publish()
+    rows = await runtime.log.journal(0, 100)
+    await crossposts.derive(runtime, rows)
+    # The copy is posted, but neither its row nor the consumer's cursor were stored.
+    (row,) = await runtime.metadata.list_crossposts([at["message_id"]])
+    await runtime.write([replace(row, copy_id=None)])
+    await paper.app.call("update_message", ANN, {"content": "Later"}, **at)
+    assert [each["content"] for each in await paper.copies()] == ["Later"]
+    assert await runtime.metadata.list_crossposts([at["message_id"]]) == [row]
+
+
+async def test_a_deleted_copy_stays_deleted(paper: AnnouncementEnv) -> None:
+    app, at = paper.app, await paper.publish()
+    (copy,) = await paper.copies()
+    await app.call("delete_message", BOB, channel_id=paper.inbox, message_id=int(copy["id"]))
+    await app.call("update_message", ANN, {"content": "Again"}, **at)
+    assert await paper.copies() == []
+
+
+async def test_only_deletions_arrive_after_following_has_stopped(paper: AnnouncementEnv) -> None:
+    app, at = paper.app, await paper.publish()
+    before = await paper.copies()
+    await app.call("delete_webhook", BOB, webhook_id=paper.webhook)
+    await paper.publish()
+    await app.call("update_message", ANN, {"content": "Buy now"}, **at)
+    assert await paper.copies() == before
+    await app.call("delete_message", ANN, **at)
+    assert [each["flags"] for each in await paper.copies()] == [2 | 8]
+
+
+async def test_a_closed_channel_reaches_only_followers_who_see_it(paper: AnnouncementEnv) -> None:
+    app = paper.app
+
+    async def rule(id: int, kind: int, **bits: int) -> None:
+        at: Any = {"channel_id": paper.news, "overwrite_id": id}
+        await app.call("set_channel_permission_overwrite", ANN, {"type": kind, **bits}, **at)
+
+    await rule(GUILD, 0, deny=P.VIEW_CHANNEL)
+    await paper.publish(content="Secret")
+    assert await paper.copies() == []
+    assert "source_channel" not in await paper.shown()
+    await rule(BOB, 1, allow=P.VIEW_CHANNEL)
+    await paper.publish(content="For Bob")
+    await paper.copies()
+    await rule(GUILD, 0)
+    await app.call("delete_guild_member", ANN, guild_id=GUILD, user_id=BOB)
+    await paper.publish(content="For all")
+    assert [each["content"] for each in await paper.copies()] == ["For Bob"]
+
+
+@pytest.mark.parametrize("listed", [False, True])
+@pytest.mark.parametrize("how", ["leave_guild", "ban_user_from_guild", "suspend_user"])
+async def test_following_ends_with_the_followers_access(
+    paper: AnnouncementEnv, how: str, listed: bool
+) -> None:
+    app = paper.app
+    if listed:
+        app.leader.settings = replace(app.leader.settings, discovery=True)
+        await call_in_guild(app, "update_guild", ANN, {"features": ["DISCOVERABLE"]})
+    if how == "suspend_user":
+        await operate(app, how, {"user": "bob"})
+    else:
+        await call_in_guild(app, how, BOB if how == "leave_guild" else ANN, user_id=BOB)
+    await paper.publish()
+    continues = listed and how == "leave_guild"
+    assert bool(await paper.copies()) == continues
+    (follower,) = await app.call("list_channel_followers", ANN, channel_id=paper.news)
+    assert follower["paused"] != continues
+
+
+async def test_a_banned_user_cannot_publish_into_the_guild(paper: AnnouncementEnv) -> None:
+    app = paper.app
+    club = int((await paper.shown())["guild_id"])
+    invite = await app.call("create_channel_invite", BOB, channel_id=paper.inbox)
+    await app.call("accept_invite", ANN, code=invite["code"])
+    wish = {"permissions": P.ADMINISTRATOR}
+    await app.call("update_guild_role", BOB, wish, guild_id=club, role_id=club)
+    await app.call(
+        "follow_channel", ANN, {"webhook_channel_id": paper.inbox}, channel_id=paper.news
+    )
+    await app.call("ban_user_from_guild", BOB, guild_id=club, user_id=ANN)
+    await paper.publish()
+    assert await paper.copies() == []
+
+
+async def test_managers_list_and_remove_followers(paper: AnnouncementEnv) -> None:
+    app, remove = paper.app, "delete_channel_follower"
+    (follower,) = await app.call("list_channel_followers", ANN, channel_id=paper.news)
+    assert (follower["guild"]["name"], follower["user"]["username"]) == ("Club", "bob")
+    app.take_events()
+    await app.expect_error(UNKNOWN_WEBHOOK, remove, ANN, channel_id=TEXT, webhook_id=paper.webhook)
+    await app.call(remove, ANN, channel_id=paper.news, webhook_id=paper.webhook)
+    await paper.publish()
+    assert await paper.copies() == []
+    assert await app.call("list_channel_followers", ANN, channel_id=paper.news) == []
+    assert await app.call("list_channel_webhooks", BOB, channel_id=paper.inbox) == []
+
+
+async def test_publishing_has_its_rules(paper: AnnouncementEnv) -> None:
+    app, at = paper.app, await paper.publish()
+    await app.expect_error(ALREADY_CROSSPOSTED, "crosspost_message", ANN, **at)
+
+    async def place(who: int, channel: int, body: Json) -> Any:
+        made = await post(app, who, channel, body)
+        return {"channel_id": channel, "message_id": int(made["id"])}
+
+    for error, who, channel, body in (
+        (MISSING_PERMISSIONS, BOB, paper.news, {"content": "x"}),
+        (WRONG_CHANNEL_TYPE, ANN, TEXT, {"content": "x"}),
+        (INVALID_MESSAGE_TYPE, ANN, paper.news, {"poll": question()}),
+    ):
+        await app.expect_error(error, "crosspost_message", who, **await place(ANN, channel, body))
+    for who in (BOB, CAT):
+        await app.call("crosspost_message", who, **await place(BOB, paper.news, {"content": "x"}))
+    for _ in range(9):
+        await paper.publish()
+    last = await place(ANN, paper.news, {"content": "x"})
+    await app.expect_error(RATE_LIMITED, "crosspost_message", ANN, **last)
+    assert len(await paper.copies()) == 12

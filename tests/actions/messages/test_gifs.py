@@ -1,0 +1,218 @@
+"""GIF and video links, favorites, and search through a provider."""
+
+from collections.abc import AsyncIterator
+from typing import Any
+
+import pytest
+from aiohttp.test_utils import make_mocked_request
+
+from hearth.actions.messages.gifs import picker
+from hearth.actions.messages.previews.unfurl import LinkUnfurler
+from hearth.config.sections import Config, GifsConfig, OutboundConfig
+from hearth.core import errors
+from hearth.core.errors import ApiError, ErrorSpec
+from hearth.core.messages.files.attachments import IS_ANIMATED, SIGNED_URL_TTL_S
+from hearth.core.permissions import P
+from hearth.net.rest.files import FileRoutes
+from hearth.server.gifs import configure_gifs, start_gifs
+from hearth.server.operator.stored_settings import LiveSettings
+from hearth.server.previews import create_page_reader
+from tests.actions.messages.files.test_attachments import post, uploaded_file
+from tests.actions.messages.test_previews import PreviewEnv
+from tests.actions.support.app import ANN, BOB, GUILD, TEXT, AppHarness
+from tests.support.fakes.gif_site import API_KEY, GifSite, gif_site
+from tests.support.samples.images import animation
+
+SIZE = {"width": 24, "height": 16}
+
+
+@pytest.fixture
+async def site() -> AsyncIterator[GifSite]:
+    async with gif_site() as running:
+        yield running
+
+
+def configure(app: AppHarness, site: GifSite, **settings: Any) -> PreviewEnv:
+    outside = OutboundConfig(allowed_hosts=(site.host,))
+    config = Config(outside=outside, gifs=GifsConfig(api_url=site.url, **settings))
+    configure_gifs(config, app.leader)
+    previews = LinkUnfurler(app.leader, create_page_reader(config, app.leader))
+    app.leader.messages.preview_links = previews.enqueue
+    return PreviewEnv(app, previews)
+
+
+async def served_type(app: AppHarness, src: str) -> str | None:
+    """Return the content type under which the server serves a URL, or None if it refuses."""
+    request = make_mocked_request("HEAD", src.removeprefix("http://localhost"))
+    try:
+        response = await FileRoutes(app.leader).respond(request, request.path.split("/", 2)[2])
+    except ApiError:
+        return None
+    return response.content_type
+
+
+async def favorites(app: AppHarness) -> list[Any]:
+    return (await app.call("list_my_gifs", BOB))["favorites"]
+
+
+async def star_upload(app: AppHarness) -> Any:
+    upload = await uploaded_file(
+        app, data=animation(), filename="wave.gif", content_type="image/gif"
+    )
+    message = await post(app, upload, who=ANN)
+    await app.call("add_favorite_gif", BOB, {"src": message["attachments"][0]["url"], **SIZE})
+    return message
+
+
+async def delete(app: AppHarness, message: Any) -> None:
+    await app.call("delete_message", ANN, channel_id=TEXT, message_id=int(message["id"]))
+
+
+async def test_links_to_gifs_and_videos_play(app: AppHarness, site: GifSite) -> None:
+    chat = configure(app, site)
+    for path, expected in {
+        "/a.gif": "image animated",
+        "/p?type=video.other&image=a.gif": "image animated",
+        "/p?type=article&image=a.gif": "article animated",
+        "/p?image=a.gif&video=a.webm": "gifv playable",
+        "/a.gifv?image=a.png&video=a.webm": "gifv playable",
+        "/p?image=a.png&video=a.webm": "video playable",
+        "/a.webm": "video playable",
+        "/p?image=a.png&video=player&video:type=text/html": "article",
+        "/p?image=a.gif&video=damaged.mp4": "image animated",
+        "/p?video=truncated.webm": "link",
+    }.items():
+        app.clock.seconds += 6
+        message = await chat.post(site.url + path)
+        (embed,) = message["embeds"]
+        is_animated = embed.get("thumbnail", {}).get("flags") == IS_ANIMATED
+        traits = embed["type"] + " animated" * is_animated + " playable" * ("video" in embed)
+        assert (traits, message["attachments"]) == (expected, []), path
+        if "video" in embed:
+            assert await served_type(app, embed["video"]["url"]) == "video/webm"
+            assert (await chat.edit(message, content="no link"))["embeds"] == []
+            assert await served_type(app, embed["video"]["url"]) is None
+
+
+async def test_a_favorite_upload_outlives_its_url_but_not_its_message(app: AppHarness) -> None:
+    message = await star_upload(app)
+    assert app.take_events()[-1] == "USER_GIFS_UPDATE"
+    app.clock.seconds += SIGNED_URL_TTL_S
+    assert await served_type(app, message["attachments"][0]["url"]) is None
+    (gif,) = await favorites(app)
+    assert (gif["title"], await served_type(app, gif["src"])) == ("wave.gif", "image/gif")
+    assert (await app.call("list_my_gifs", ANN))["favorites"] == []
+
+    upload = await app.call("create_gif_upload", BOB, gif, channel_id=TEXT)
+    files = [{"id": 0, "uploaded_filename": upload["upload_filename"]}]
+    (copy,) = (await post(app, attachments=files))["attachments"]
+    assert (copy["filename"], copy["flags"]) == ("wave.gif", IS_ANIMATED)
+    await delete(app, message)
+    assert await favorites(app) == []
+
+
+async def test_favorites_obey_read_permissions(app: AppHarness) -> None:
+    await star_upload(app)
+    (gif,) = await favorites(app)
+    denied = {"type": 0, "deny": str(int(P.READ_MESSAGE_HISTORY))}
+    place = {"channel_id": TEXT, "overwrite_id": GUILD}
+    await app.call("set_channel_permission_overwrite", ANN, denied, **place)
+    assert await favorites(app) == []
+    app.take_events()
+    await app.expect_error(errors.UNKNOWN_GIF, "add_favorite_gif", BOB, gif)
+    await app.expect_error(errors.UNKNOWN_GIF, "create_gif_upload", BOB, gif, channel_id=TEXT)
+
+
+async def test_a_favorite_link_outlives_its_message(app: AppHarness, site: GifSite) -> None:
+    url = f"{site.url}/p?image=a.gif&video=a.webm"
+    message = await configure(app, site).post(url)
+    src = message["embeds"][0]["video"]["url"]
+    await app.call("add_favorite_gif", BOB, {"src": src, "url": url, "video": True, **SIZE})
+    await delete(app, message)
+    (gif,) = await favorites(app)
+    assert (gif["url"], await served_type(app, gif["src"])) == (url, "video/webm")
+    await app.call("delete_favorite_gif", BOB, key=gif["key"])
+    assert await favorites(app) == []
+
+
+async def test_lists_are_bounded(app: AppHarness, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(picker, "MAX_FAVORITES", 2)
+    monkeypatch.setattr(picker, "MAX_RECENT", 2)
+    a, b, c = ({"src": "", "url": f"http://localhost/{name}", **SIZE} for name in "abc")
+    await delete(app, await star_upload(app))
+    for gif in (a, b, a):
+        await app.call("add_favorite_gif", BOB, gif)
+    app.take_events()
+    await app.expect_error(errors.TOO_MANY_FAVORITE_GIFS, "add_favorite_gif", BOB, c)
+    for gif in (a, b, c, b):
+        await app.call("add_recent_gif", BOB, gif)
+    recent = (await app.call("list_my_gifs", BOB))["recent"]
+    assert [gif["url"] for gif in recent] == [b["url"], c["url"]]
+    await app.call("clear_recent_gifs", BOB)
+    library = await app.call("list_my_gifs", BOB)
+    assert (len(library["favorites"]), library["recent"]) == (2, [])
+
+
+@pytest.mark.parametrize(
+    ("provider", "rating"), [("klipy", "content_filter=high"), ("giphy", "rating=g")]
+)
+async def test_search(app: AppHarness, site: GifSite, provider: str, rating: str) -> None:
+    configure(app, site, provider=provider, api_key=API_KEY, rating="g")
+    page = await app.call("search_gifs", BOB, query={"q": "Käse & co"})
+    assert page == await app.call("search_gifs", ANN, query={"q": " käse & co"})
+    (request,) = site.requests
+    assert request.path.endswith("/gifs/search")
+    assert rating in request.query_string
+    assert API_KEY not in str(page)
+    assert (len(page["gifs"]), page["has_more"]) == (4, True)
+    gif = page["gifs"][0]
+    assert (gif["title"], gif["url"]) == ("käse & co 0", f"{site.url}/media/0/full.gif")
+    assert not (await app.call("search_gifs", BOB, query={"page": 2}))["has_more"]
+    assert site.requests[-1].path.endswith("/gifs/trending")
+
+    assert await served_type(app, gif["src"] + "?animated=false") == "image/webp"
+    assert await served_type(app, gif["src"][:-4]) is None
+    app.clock.seconds += SIGNED_URL_TTL_S
+    assert await served_type(app, gif["src"]) is None
+    await app.call("add_favorite_gif", BOB, gif)
+    assert await served_type(app, (await favorites(app))[0]["src"]) == "image/gif"
+    assert site.requests[-1].path == "/media/0/small.gif"
+
+
+async def test_a_key_from_the_console_applies_at_once(app: AppHarness, site: GifSite) -> None:
+    config = Config(
+        outside=OutboundConfig(allowed_hosts=(site.host,)), gifs=GifsConfig(api_url=site.url)
+    )
+    app.leader.operator.settings = live = await LiveSettings.open(config, app.leader)
+    start_gifs(app.leader)
+    await live.change({"gifs.api_key": API_KEY})
+    assert (await app.call("list_my_gifs", BOB))["provider"] == "KLIPY"
+    assert API_KEY not in str(live.show())
+    with pytest.raises(ApiError):  # The key must not go to another provider.
+        await live.change({"gifs.provider": "giphy"})
+    await live.change({"previews.enabled": False})
+    assert (await app.call("list_my_gifs", BOB))["provider"] is None
+
+
+async def test_provider_errors_are_named(app: AppHarness, caplog: pytest.LogCaptureFixture) -> None:
+    async def fails_with(error: ErrorSpec) -> None:
+        await app.expect_error(error, "search_gifs", BOB, query={"q": "cat"})
+
+    caplog.set_level("DEBUG")
+    async with gif_site() as site:
+        configure(app, site)
+        await fails_with(errors.GIF_SEARCH_DISABLED)
+        configure(app, site, api_key=API_KEY)
+        for status, body, error in (
+            (401, API_KEY, errors.GIF_KEY_REJECTED),
+            (429, "", errors.GIF_QUOTA_EXCEEDED),
+            (503, "", errors.GIF_PROVIDER_DOWN),
+            (200, "<html>", errors.GIF_BAD_RESPONSE),
+            (200, '{"data": []}', errors.GIF_BAD_RESPONSE),
+            (200, '{"data": {"data": [null]}}', errors.GIF_BAD_RESPONSE),
+        ):
+            site.failure = status, body
+            await fails_with(error)
+    await fails_with(errors.GIF_PROVIDER_DOWN)
+    assert "rejected" in caplog.text
+    assert API_KEY not in caplog.text

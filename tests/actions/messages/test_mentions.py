@@ -1,0 +1,270 @@
+"""The list of recent mentions: its content, access and age; in one Runtime and in two."""
+
+from collections.abc import AsyncIterator
+from typing import Any
+
+import pytest
+
+from hearth.actions.messages.consumers import unread
+from hearth.actions.users import mentions
+from hearth.core.errors import UNKNOWN_MESSAGE, USERS_ONLY
+from hearth.core.guilds.members import Member
+from hearth.core.permissions import P
+from hearth.core.users.models import User
+from tests.actions.support.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
+
+DAY_S = 86_400
+BOT = 1005
+
+
+@pytest.fixture(params=[1, 2], ids=["one world", "two worlds"])
+async def app(request: pytest.FixtureRequest) -> AsyncIterator[AppHarness]:
+    made = await AppHarness.build(request.param)
+    made.clock.seconds += 10
+    yield made
+    await made.close()
+
+
+async def say(app: AppHarness, who: int, content: str, channel: int = TEXT) -> int:
+    app.clock.seconds += 2  # Stay within the rate limits.
+    sent = await app.call("create_message", who, {"content": content}, channel_id=channel)
+    return int(sent["id"])
+
+
+async def listed(app: AppHarness, who: int, **query: Any) -> list[str]:
+    """Return the text of the listed messages, after all sent messages have been counted."""
+    while await unread.step(app.leader):
+        pass
+    asked = {name: str(value) for name, value in query.items()}
+    found = await app.call("list_recent_mentions", who, query=asked)
+    return [each["content"] for each in found]
+
+
+async def test_mentions_are_listed_newest_first(app: AppHarness):
+    await say(app, BOB, f"one <@{CAT}>")
+    await say(app, ANN, f"two <@&{MODS}>")
+    last = await say(app, ANN, "three @everyone")
+    await say(app, ANN, "nobody")
+    direct, role, everyone = f"one <@{CAT}>", f"two <@&{MODS}>", "three @everyone"
+    assert await listed(app, CAT) == [everyone, role, direct]
+    assert await listed(app, BOB) == [everyone]
+    # A user's own messages are not in their list.
+    assert await listed(app, ANN) == []
+    assert await listed(app, CAT, roles="false") == [everyone, direct]
+    assert await listed(app, CAT, everyone="false") == [role, direct]
+    assert await listed(app, CAT, roles="false", everyone="false") == [direct]
+    assert await listed(app, CAT, limit=1) == [everyone]
+    assert await listed(app, CAT, before=last) == [role, direct]
+    assert await listed(app, CAT, before=last, limit=1) == [role]
+    assert await listed(app, CAT, guild_id=GUILD) == [everyone, role, direct]
+    assert await listed(app, CAT, guild_id=TEXT) == []
+    (shown,) = await app.call("list_recent_mentions", BOB, query={})
+    assert (shown["id"], shown["channel_id"]) == (str(last), str(TEXT))
+    assert shown["author"]["username"] == "ann"
+
+
+async def test_a_message_with_two_mentions_is_listed_once(app: AppHarness):
+    await say(app, ANN, f"<@{CAT}> <@&{MODS}> @everyone")
+    assert len(await listed(app, CAT)) == 1
+
+
+async def test_mentions_in_hidden_channels_are_not_listed(app: AppHarness):
+    first = await say(app, ANN, f"hidden <@{CAT}> <@{BOB}> @everyone", HIDDEN)
+    await say(app, ANN, f"open <@{CAT}>")
+    assert await listed(app, CAT) == [f"open <@{CAT}>", f"hidden <@{CAT}> <@{BOB}> @everyone"]
+    assert await listed(app, BOB) == []
+    app.take_events()
+    await app.expect_error(UNKNOWN_MESSAGE, "delete_recent_mention", BOB, message_id=first)
+    await app.call("delete_guild_member_role", ANN, guild_id=GUILD, user_id=CAT, role_id=MODS)
+    assert await listed(app, CAT) == [f"open <@{CAT}>"]
+    app.take_events()
+    await app.expect_error(UNKNOWN_MESSAGE, "delete_recent_mention", CAT, message_id=first)
+    await app.call("delete_guild_member", ANN, guild_id=GUILD, user_id=CAT)
+    assert await listed(app, CAT) == []
+    # After rejoining, a member does not see earlier mentions.
+    app.clock.seconds += 1
+    now = app.leader.wall_ms()
+    await app.leader.save(
+        [Member(guild_id=GUILD, user_id=CAT, joined_at_ms=now)], aggregate_id=GUILD
+    )
+    app.leader.aggregates.clear()
+    app.entry.aggregates.clear()
+    assert await listed(app, CAT) == []
+    await say(app, ANN, f"again <@{CAT}>")
+    assert await listed(app, CAT) == [f"again <@{CAT}>"]
+
+
+async def test_mentions_need_the_message_history_permission(app: AppHarness):
+    await say(app, ANN, f"<@{BOB}>")
+    assert len(await listed(app, BOB)) == 1
+    shut = {"type": 1, "allow": "0", "deny": str(int(P.READ_MESSAGE_HISTORY))}
+    await app.call("set_channel_permission_overwrite", ANN, shut, channel_id=TEXT, overwrite_id=BOB)
+    assert await listed(app, BOB) == []
+
+
+async def test_mentions_by_blocked_users_are_not_listed(app: AppHarness):
+    await say(app, BOB, f"<@{CAT}>")
+    assert len(await listed(app, CAT)) == 1
+    await app.call("create_relationship", CAT, {"type": 2}, user_id=BOB)
+    assert await listed(app, CAT) == []
+    await app.call("delete_relationship", CAT, user_id=BOB)
+    assert len(await listed(app, CAT)) == 1
+
+
+async def test_deleted_messages_and_removed_mentions_are_not_listed(app: AppHarness):
+    at = {"channel_id": TEXT}
+    first = await say(app, ANN, f"a <@{CAT}>")
+    second = await say(app, ANN, f"b <@{CAT}>")
+    third = await say(app, ANN, "@everyone")
+    assert len(await listed(app, CAT)) == 3
+    await app.call("update_message", ANN, {"content": "b"}, **at, message_id=second)
+    await app.call("update_message", ANN, {"content": "c"}, **at, message_id=third)
+    # This includes messages deleted before they were counted.
+    await app.call("delete_message", ANN, **at, message_id=first)
+    assert await app.call("list_recent_mentions", CAT, query={}) == []
+    assert await listed(app, CAT) == []
+
+
+async def test_a_page_of_mentions_continues_after_deleted_messages(
+    app: AppHarness, monkeypatch: pytest.MonkeyPatch
+):
+    monkeypatch.setattr(mentions, "PAGE_SIZE", 2)
+    for number in range(7):
+        sent = await say(app, ANN, f"{number} <@{CAT}>")
+        await unread.step(app.leader)
+        if number in (2, 3, 4, 5):
+            where = {"channel_id": TEXT, "message_id": sent}
+            await app.call("update_message", ANN, {"content": "x"}, **where)
+    assert await listed(app, CAT, limit=2) == [f"6 <@{CAT}>", f"1 <@{CAT}>"]
+    assert len(await listed(app, CAT)) == 3
+    monkeypatch.setattr(mentions, "MAX_PAGES", 1)
+    assert await listed(app, CAT) == [f"6 <@{CAT}>"]
+
+
+async def test_a_dismissed_mention_does_not_return(app: AppHarness):
+    first = await say(app, ANN, f"a <@{CAT}> <@{BOB}>")
+    await say(app, ANN, f"b <@{CAT}>")
+    assert len(await listed(app, CAT)) == 2
+    app.commits.clear()
+    await app.call("delete_recent_mention", CAT, message_id=first)
+    ((event,),) = [commit.events for commit in app.commits]
+    assert (event.name, event.user_id) == ("RECENT_MENTION_DELETE", CAT)
+    assert event.data(app.entry.null_aggregate) == {"message_id": str(first)}
+    app.commits.clear()
+    assert await listed(app, CAT) == [f"b <@{CAT}>"]
+    assert len(await listed(app, BOB)) == 1
+    await app.expect_error(UNKNOWN_MESSAGE, "delete_recent_mention", CAT, message_id=first)
+    for wrong in (0, 1, (1 << 63) - 1):
+        await app.expect_error(UNKNOWN_MESSAGE, "delete_recent_mention", CAT, message_id=wrong)
+
+
+async def test_dms_list_only_real_mentions(app: AppHarness):
+    made = await app.call("create_dm", ANN, {"recipients": [str(BOB), str(CAT)]})
+    channel = int(made["id"])
+    await say(app, ANN, "hi", channel)
+    await say(app, ANN, f"hi <@{CAT}>", channel)
+    assert await listed(app, CAT) == [f"hi <@{CAT}>"]
+    assert await listed(app, BOB) == []
+    assert await listed(app, CAT, guild_id=GUILD) == []
+    await app.call("delete_group_dm_user", ANN, channel_id=channel, user_id=CAT)
+    assert await listed(app, CAT) == []
+
+
+async def test_mentions_are_listed_for_a_week(app: AppHarness):
+    old = await say(app, ANN, f"old <@{CAT}>")
+    app.clock.seconds += 4 * DAY_S
+    await say(app, ANN, f"new <@{CAT}>")
+    assert len(await listed(app, CAT)) == 2
+    app.clock.seconds += 4 * DAY_S
+    assert await listed(app, CAT) == [f"new <@{CAT}>"]
+    app.take_events()
+    await app.expect_error(UNKNOWN_MESSAGE, "delete_recent_mention", CAT, message_id=old)
+
+
+async def test_a_deleted_mention_leaves_the_count(app: AppHarness):
+    first = await say(app, ANN, f"one <@{CAT}>")
+    await say(app, ANN, f"two <@{CAT}>")
+    await listed(app, CAT)
+    assert await app.call("get_mention_count", CAT, channel_id=TEXT) == {"mention_count": 2}
+    await app.call("delete_message", ANN, channel_id=TEXT, message_id=first)
+    await listed(app, CAT)
+    assert await app.call("get_mention_count", CAT, channel_id=TEXT) == {"mention_count": 1}
+
+
+async def test_bots_have_no_list_of_mentions(app: AppHarness):
+    app.bots.add(BOB)
+    await app.expect_error(USERS_ONLY, "list_recent_mentions", BOB)
+    await app.expect_error(USERS_ONLY, "delete_recent_mention", BOB, message_id=1)
+
+
+async def badge(app: AppHarness, who: int, *targets: int) -> dict[int, int]:
+    return await app.leader.metadata.mention_counts(who, [who, *targets])
+
+
+async def trimmed(app: AppHarness) -> int:
+    """Trim old mentions after counting all sent messages, and return how many were deleted."""
+    while await unread.step(app.leader):
+        pass
+    return await mentions.trim_mentions(app.leader)
+
+
+async def test_read_mentions_are_deleted_after_a_week(app: AppHarness):
+    for number in range(3):
+        sent = await say(app, ANN, f"{number} <@{CAT}> <@{BOB}>")
+    await app.leader.save([User(id=BOT, username="bot", bot=True)])
+    await say(app, ANN, f"<@{BOT}>")
+    await say(app, ANN, "@everyone")
+    await app.call("ack_message", BOB, channel_id=TEXT, message_id=sent)
+    await app.leader.read_states.flush()
+    assert await trimmed(app) == 0
+    app.clock.seconds += 8 * DAY_S
+    # These are the mentions of Bob and of the bot, which never reads anything.
+    assert await trimmed(app) == 4
+    assert await trimmed(app) == 0
+    assert await badge(app, CAT, GUILD) == {TEXT: 4}
+    assert await badge(app, BOB, GUILD) == {TEXT: 1}
+    app.clock.seconds += 30 * DAY_S
+    assert await trimmed(app) == 1
+    assert await badge(app, CAT, GUILD) == {TEXT: 3}
+    assert await badge(app, BOB, GUILD) == {}
+
+
+async def test_mentions_in_a_dm_are_kept_until_everyone_has_read_them(app: AppHarness):
+    made = await app.call("create_dm", ANN, {"recipients": [str(BOB), str(CAT)]})
+    channel = int(made["id"])
+    sent = await say(app, ANN, "hi", channel)
+    where = {"channel_id": channel, "message_id": sent}
+    await app.call("ack_message", BOB, **where)
+    app.clock.seconds += 40 * DAY_S
+    await app.leader.read_states.flush()
+    assert await trimmed(app) == 0
+    assert await badge(app, CAT, channel) == {channel: 1}
+    await app.call("ack_message", CAT, **where)
+    await app.leader.read_states.flush()
+    assert await trimmed(app) == 1
+
+
+async def test_old_mentions_are_deleted_in_several_batches(
+    app: AppHarness, monkeypatch: pytest.MonkeyPatch
+):
+    monkeypatch.setattr("hearth.store.metadata.queries.read_states.TRIM_BATCH_SIZE", 3)
+    for number in range(5):
+        sent = await say(app, ANN, f"{number} <@{CAT}> <@{BOB}> <@&{MODS}>")
+        await app.call("ack_message", BOB, channel_id=TEXT, message_id=sent)
+    await app.leader.read_states.flush()
+    app.clock.seconds += 8 * DAY_S
+    assert await trimmed(app) == 5
+    assert await badge(app, CAT, MODS) == {TEXT: 5}
+
+
+async def test_a_dismissal_is_deleted_with_its_mention(app: AppHarness):
+    sent = await say(app, ANN, f"<@{CAT}>")
+    await listed(app, CAT)
+    await app.call("delete_recent_mention", CAT, message_id=sent)
+    directory = app.leader.metadata
+    assert len((await directory.user_state(CAT)).dismissed_mentions) == 1
+    await trimmed(app)
+    assert len((await directory.user_state(CAT)).dismissed_mentions) == 1
+    app.clock.seconds += 8 * DAY_S
+    await trimmed(app)
+    assert (await directory.user_state(CAT)).dismissed_mentions == []

@@ -1,0 +1,278 @@
+"""Link previews: real pages from a web server on this machine, read in the background."""
+
+from collections.abc import AsyncIterator, Awaitable, Callable
+from typing import Any
+
+import pytest
+from aiohttp import web
+
+from hearth.actions.messages.previews.fetch import MAX_IMAGE_SIDE, MAX_PAGE_BYTES, PreviewFetcher
+from hearth.actions.messages.previews.unfurl import HOURLY_FETCHES_PER_USER, LinkUnfurler
+from hearth.core.messages.models import MessageFlag
+from hearth.core.permissions import P
+from hearth.net.outbound.policy import OutboundPolicy
+from hearth.net.outbound.previews import HttpWebClient
+from tests.actions.messages.files.test_attachments import follow
+from tests.actions.support.app import ANN, BOB, GUILD, TEXT, AppHarness
+from tests.support.harness import wait_until
+from tests.support.samples.images import animation, noise
+
+Handler = Callable[[web.Request], Awaitable[web.StreamResponse]]
+
+
+class Site:
+    """A web server on this machine that counts its requests."""
+
+    def __init__(self) -> None:
+        self.asked: list[str] = []
+        self.headers: list[Any] = []
+        self.pages: dict[str, tuple[str, bytes]] = {}
+        self.url = ""
+
+    def add(self, path: str, body: str | bytes, kind: str = "text/html; charset=utf-8") -> str:
+        """Add a page and return its URL."""
+        self.pages[path] = kind, body.encode() if isinstance(body, str) else body
+        return self.url + path
+
+    async def answer(self, request: web.Request) -> web.StreamResponse:
+        self.asked.append(request.path)
+        self.headers.append(request.headers)
+        if request.path.startswith("/to/"):
+            raise web.HTTPFound(request.path.removeprefix("/to"))
+        if request.path == "/endless":
+            response = web.StreamResponse(headers={"Content-Type": "text/html"})
+            await response.prepare(request)
+            await response.write(b"<title>Endless</title>")
+            try:
+                while True:
+                    await response.write(b"<!-- more -->" * 1000)
+            except ConnectionError:
+                return response
+        if request.path not in self.pages:
+            raise web.HTTPNotFound
+        kind, body = self.pages[request.path]
+        return web.Response(body=body, headers={"Content-Type": kind, "Set-Cookie": "a=b"})
+
+
+@pytest.fixture
+async def site() -> AsyncIterator[Site]:
+    made = Site()
+    app = web.Application()
+    app.router.add_get("/{path:.*}", made.answer)
+    runner = web.AppRunner(app)
+    await runner.setup()
+    await web.TCPSite(runner, "127.0.0.1", 0).start()
+    made.url = f"http://127.0.0.1:{runner.addresses[0][1]}"
+    yield made
+    await runner.cleanup()
+
+
+def look_up(host: str) -> list[str]:
+    """Know no name, so that no test asks a name server."""
+    raise OSError(host)
+
+
+@pytest.fixture
+def shown(app: AppHarness, site: Site) -> "PreviewEnv":
+    """Turn previews on, with this machine as an allowed host."""
+    outside = OutboundPolicy([site.url.removeprefix("http://")], look_up)
+    previews = LinkUnfurler(app.leader, PreviewFetcher(app.leader, HttpWebClient(outside)))
+    app.leader.messages.preview_links = previews.enqueue
+    return PreviewEnv(app, previews)
+
+
+class PreviewEnv:
+    """Writes messages and waits for the end of the background work."""
+
+    def __init__(self, app: AppHarness, previews: LinkUnfurler) -> None:
+        self.app = app
+        self.previews = previews
+
+    async def post(self, content: str, **more: Any) -> dict[str, Any]:
+        """Send a message and return it as it is when all previews are there."""
+        body = {"content": content, **more}
+        made = await self.app.call("create_message", BOB, body, channel_id=TEXT)
+        assert [embed["type"] for embed in made["embeds"]] == ["rich"] * len(more.get("embeds", ()))
+        return await self.again(made)
+
+    async def edit(self, message: dict[str, Any], who: int = BOB, **body: Any) -> dict[str, Any]:
+        at = int(message["id"])
+        await self.app.call("update_message", who, body, channel_id=TEXT, message_id=at)
+        return await self.again(message)
+
+    async def again(self, message: dict[str, Any]) -> dict[str, Any]:
+        await wait_until(lambda: not self.previews.pending)
+        at = int(message["id"])
+        return await self.app.call("get_message", ANN, channel_id=TEXT, message_id=at)
+
+
+def page(title: str, more: str = "") -> str:
+    return f"<html><head><title>{title}</title>{more}</head><body>"
+
+
+async def test_a_link_gets_title_description_and_image(
+    app: AppHarness, site: Site, shown: PreviewEnv
+):
+    site.add("/cat.png", noise(1200, 600), "image/png")
+    tags = (
+        "<meta property=og:description content='All about it'><meta property=og:image "
+        "content=cat.png><meta property=og:site_name content=News><meta property=og:image:alt "
+        "content='A cat'><meta name=theme-color content='#102030'>"
+    )
+    url = site.add("/a", page("Cats & dogs", tags))
+    message = await shown.post(f"look: {url}")
+    (embed,) = message["embeds"]
+    thumbnail = embed.pop("thumbnail")
+    assert embed == {
+        "type": "link",
+        "url": url,
+        "title": "Cats & dogs",
+        "description": "All about it",
+        "provider": {"name": "News"},
+        "color": 0x102030,
+    }
+    assert thumbnail["url"].startswith(f"http://localhost/cdn/attachments/{TEXT}/")
+    assert thumbnail["proxy_url"].startswith(f"http://localhost/media/attachments/{TEXT}/")
+    assert (thumbnail["width"], thumbnail["height"]) == (MAX_IMAGE_SIDE, MAX_IMAGE_SIDE // 2)
+    assert (thumbnail["content_type"], thumbnail["description"]) == ("image/webp", "A cat")
+    assert message["attachments"] == []
+    assert message["edited_timestamp"] is None
+    assert app.take_events() == ["MESSAGE_CREATE", "MESSAGE_UPDATE"]
+    assert site.asked == ["/a", "/cat.png"]
+    for headers in site.headers:
+        assert not {"Cookie", "Referer", "Authorization"} & set(headers)
+
+    # Another message with the same link uses the page again, with an image of its own.
+    second = await shown.post(url)
+    assert second["embeds"][0]["thumbnail"]["url"].split("?")[0] != thumbnail["url"].split("?")[0]
+    assert len(site.asked) == 2
+
+    # The image goes with its message.
+    await follow(app)
+    number = int(thumbnail["url"].split("/")[6])
+    assert await app.leader.metadata.file(number) is not None
+    await app.call("delete_message", BOB, channel_id=TEXT, message_id=int(message["id"]))
+    assert await app.leader.metadata.file(number) is None
+
+
+async def test_previews_follow_the_text_of_a_message(
+    app: AppHarness, site: Site, shown: PreviewEnv
+):
+    a, b = site.add("/a", page("A")), site.add("/b", page("B"))
+
+    def titles(message: dict[str, Any]) -> list[str]:
+        return [embed["title"] for embed in message["embeds"]]
+
+    message = await shown.post(f"{a} <{b}>", embeds=[{"title": "own"}])
+    assert titles(message) == ["own", "A"]
+    message = await shown.edit(message, content=f"{a} {b}")
+    assert titles(message) == ["own", "A", "B"]
+    message = await shown.edit(message, embeds=[{"title": "new"}], attachments=[])
+    assert titles(message) == ["new", "A", "B"]
+    message = await shown.edit(message, content=b)
+    assert titles(message) == ["new", "B"]
+    # Hiding the embeds deletes the previews; showing them again reads the links again.
+    message = await shown.edit(message, ANN, flags=int(MessageFlag.SUPPRESS_EMBEDS))
+    assert titles(message) == []
+    message = await shown.edit(message, ANN, flags=0)
+    assert titles(message) == ["new", "B"]
+    # All places in a page share its request.
+    message = await shown.post(f"{a}#top {a}#end")
+    assert [embed["url"] for embed in message["embeds"]] == [f"{a}#top", f"{a}#end"]
+    assert site.asked == ["/a", "/b"]
+
+
+async def test_hidden_embeds_and_missing_permissions_send_no_request(
+    app: AppHarness, site: Site, shown: PreviewEnv
+):
+    url = site.add("/a", page("A"))
+    assert (await shown.post(url, flags=int(MessageFlag.SUPPRESS_EMBEDS)))["embeds"] == []
+    app.leader.settings.origin = site.url
+    assert (await shown.post(url))["embeds"] == []
+    app.leader.settings.origin = "http://localhost"
+    denied = {"type": 0, "deny": str(int(P.EMBED_LINKS))}
+    await app.call(
+        "set_channel_permission_overwrite", ANN, denied, channel_id=TEXT, overwrite_id=GUILD
+    )
+    assert (await shown.post(url))["embeds"] == []
+    assert site.asked == []
+
+
+async def test_a_channel_can_turn_previews_off(app: AppHarness, site: Site, shown: PreviewEnv):
+    url = site.add("/a", page("A"))
+    off = await app.call("update_channel", ANN, {"link_previews": False}, channel_id=TEXT)
+    assert off["link_previews"] is False
+    assert (await shown.post(url))["embeds"] == []
+    assert site.asked == []
+    on = await app.call("update_channel", ANN, {"link_previews": None}, channel_id=TEXT)
+    assert "link_previews" not in on
+    assert len((await shown.post(url))["embeds"]) == 1
+
+
+async def test_a_link_to_an_image_shows_the_image(site: Site, shown: PreviewEnv):
+    url = site.add("/a", animation("gif"), "image/gif")
+    (embed,) = (await shown.post(url))["embeds"]
+    assert (embed["type"], embed["url"]) == ("image", url)
+    assert embed["thumbnail"]["content_type"] == "image/gif"
+
+
+async def test_pages_without_anything_to_show(site: Site, shown: PreviewEnv):
+    site.add("/empty", "")
+    site.add("/text", "<title>No page</title>", "text/plain")
+    site.add("/broken.png", b"\x89PNG\r\n\x1a\nbroken", "image/png")
+    paths = ["/missing", "/empty", "/text", "/broken.png"]
+    assert (await shown.post(" ".join(site.url + path for path in paths)))["embeds"] == []
+    assert (await shown.post("http://[a http://a..b/ http://%zz/ http://a:99999/"))["embeds"] == []
+    assert sorted(site.asked) == sorted(paths)
+
+
+async def test_a_page_with_a_bad_image_keeps_its_texts(site: Site, shown: PreviewEnv):
+    elsewhere = site.add("/a.png", noise(9, 9), "image/png").replace("127.0.0.1", "localhost")
+    for image in ("/missing.png", elsewhere, "ftp://localhost/a.png"):
+        url = site.add(
+            f"/{len(site.pages)}", page("A", f"<meta property=og:image content={image}>")
+        )
+        (embed,) = (await shown.post(url))["embeds"]
+        assert (embed["title"], "thumbnail" in embed) == ("A", False)
+
+
+async def test_huge_and_endless_pages_are_read_up_to_a_limit(site: Site, shown: PreviewEnv):
+    huge = site.add(
+        "/huge", page("Huge", " " * MAX_PAGE_BYTES + "<meta name=description content=a>")
+    )
+    found = (await shown.post(f"{huge} {site.url}/endless"))["embeds"]
+    assert [(each["title"], "description" in each) for each in found] == [
+        ("Huge", False),
+        ("Endless", False),
+    ]
+
+
+async def test_three_redirects_are_followed(site: Site, shown: PreviewEnv):
+    site.add("/a", page("A"))
+    (embed,) = (await shown.post(f"{site.url}/to/to/to/a"))["embeds"]
+    assert (embed["title"], embed["url"]) == ("A", f"{site.url}/to/to/to/a")
+    assert (await shown.post(f"{site.url}/to/to/to/to/a"))["embeds"] == []
+
+
+async def test_a_user_has_a_limit(app: AppHarness, site: Site, shown: PreviewEnv):
+    for i in range(HOURLY_FETCHES_PER_USER // 5 + 1):
+        links = " ".join(f"{site.url}/{i}/{n}" for n in range(5))
+        await shown.post(links)
+        app.clock.seconds += 6
+    assert len(site.asked) == HOURLY_FETCHES_PER_USER
+    app.clock.seconds += 3600
+    url = site.add("/a", page("A"))
+    assert len((await shown.post(url))["embeds"]) == 1
+
+
+async def test_a_message_deleted_meanwhile_leaves_no_file(
+    app: AppHarness, site: Site, shown: PreviewEnv
+):
+    site.add("/cat.png", noise(30, 30), "image/png")
+    url = site.add("/a", page("A", "<meta property=og:image content=cat.png>"))
+    body = {"content": url}
+    made = await app.call("create_message", BOB, body, channel_id=TEXT)
+    await app.call("delete_message", BOB, channel_id=TEXT, message_id=int(made["id"]))
+    await wait_until(lambda: not shown.previews.pending)
+    assert site.asked == ["/a", "/cat.png"]
+    assert await app.leader.metadata.unclaimed_files(1 << 62, 10) == []

@@ -1,0 +1,194 @@
+"""Emails about missed messages, with a real mail server on loopback."""
+
+from collections.abc import AsyncGenerator
+from datetime import datetime
+from zoneinfo import ZoneInfo
+
+import pytest
+from msgspec.structs import replace
+
+from hearth.actions.messages.consumers import unread
+from hearth.actions.notifications.email_digests import DigestSender
+from hearth.actions.notifications.unsubscribe import unsubscribe, unsubscribe_url
+from hearth.actions.users.email_addresses import prepare_email_change
+from hearth.core.notifications.email.digests import digest_due_ms
+from hearth.core.notifications.models import NotificationPreferences
+from hearth.net.outbound.smtp import SmtpMailer, SmtpSettings
+from hearth.runtime.runtime import Runtime
+from tests.actions.support.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
+from tests.support.services.smtp import Mailbox, mailbox, text_of
+
+MINUTE = 60
+
+
+class DigestEnv:
+    """The mail server, and the job that sends digests to ann, bob and cat."""
+
+    def __init__(self, app: AppHarness, box: Mailbox) -> None:
+        self.app = app
+        self.box = box
+        self.digests = DigestSender(app.leader)
+
+    async def later(self, minutes: float) -> list[tuple[str, str]]:
+        """Let time pass in steps of a minute. Return the recipient and text of each email."""
+        await unread.step(self.app.leader)
+        for _ in range(int(minutes)):
+            self.app.clock.seconds += MINUTE
+            await self.digests.scan_mentions()
+            await self.digests.send_due()
+        found = [(letter["To"].partition("@")[0], text_of(letter)) for letter in self.box.letters]
+        self.box.letters.clear()
+        return found
+
+    async def say(self, who: int, text: str, channel: int = TEXT) -> int:
+        """Write a message."""
+        self.app.clock.seconds += 1.1  # The rate limit of messages.
+        sent = await self.app.call("create_message", who, {"content": text}, channel_id=channel)
+        return int(sent["id"])
+
+
+async def has_address(runtime: Runtime, user_id: int, name: str) -> None:
+    """Give a person a confirmed address."""
+    change = await prepare_email_change(runtime, user_id, f"{name}@mail.test")
+    assert change is not None
+    assert change.row is not None
+    await runtime.write([replace(change.row, verified_at_ms=1)])
+
+
+@pytest.fixture
+async def post(app: AppHarness) -> AsyncGenerator[DigestEnv]:
+    async with mailbox() as box:
+        account = SmtpSettings(
+            server="127.0.0.1", port=box.port, tls="none", sender="hearth@mail.test", name="Den"
+        )
+        app.leader.email.mailer = SmtpMailer(account, app.leader.clock.now)
+        app.leader.settings.origin = "https://den.test"
+        for user_id, name in ((ANN, "ann"), (BOB, "bob"), (CAT, "cat")):
+            await has_address(app.leader, user_id, name)
+        yield DigestEnv(app, box)
+
+
+async def test_twenty_mentions_are_one_mail(post: DigestEnv) -> None:
+    ids = [await post.say(ANN, f"<@{BOB}> number {i}") for i in range(20)]
+    assert await post.later(14) == []
+    ((to, text),) = await post.later(60)
+    assert to == "bob"
+    assert "You missed 20 mentions on Hearth." in text
+    assert "#text · Den" in text
+    assert text.count("ann: @bob number") == 20
+    assert f"https://den.test/channels/{GUILD}/{TEXT}/{ids[0]}\n" in text
+    assert await post.later(180) == []
+
+
+async def test_a_conversation_arrives_as_one_and_the_next_mail_an_hour_later(
+    post: DigestEnv,
+) -> None:
+    dm = int((await post.app.call("create_dm", ANN, {"recipient_id": str(BOB)}))["id"])
+    for i in range(17):
+        await post.say(ANN, f"part {i}", dm)
+        assert await post.later(1) == []
+    ((_, text),) = await post.later(3)
+    assert "17 direct messages" in text
+    assert f"https://den.test/channels/@me/{dm}/" in text
+    await post.say(ANN, "one more", dm)
+    assert await post.later(55) == []
+    ((_, text),) = await post.later(10)
+    assert ("1 direct message on" in text, "part" in text) == (True, False)
+
+
+async def test_what_was_read_muted_hidden_or_deleted_stays_out(post: DigestEnv) -> None:
+    app = post.app
+    read = await post.say(CAT, f"<@{ANN}> read")
+    await post.say(ANN, f"<@{CAT}> hidden", HIDDEN)
+    gone = await post.say(ANN, f"<@{CAT}> <@{BOB}> gone")
+    await post.say(ANN, f"<@&{MODS}> <@{BOB}> shown")
+    await post.say(ANN, "@everyone hello")
+    await unread.step(app.leader)
+    await app.call("ack_message", ANN, {}, channel_id=TEXT, message_id=read)
+    await app.call("delete_message", ANN, channel_id=TEXT, message_id=gone)
+    await app.call("update_notification_settings", BOB, {"muted": True}, guild_id=str(GUILD))
+    ((to, text),) = await post.later(20)
+    assert to == "cat"
+    assert ("shown" in text, "hidden" in text, "gone" in text) == (True, True, False)
+    await post.say(ANN, f"<@{CAT}> secret", HIDDEN)
+    await app.call("delete_guild_member_role", ANN, guild_id=GUILD, user_id=CAT, role_id=MODS)
+    assert await post.later(90) == []
+
+
+async def test_readers_choose_how_often_and_whether_with_text(post: DigestEnv) -> None:
+    change = post.app.call
+    await change("update_notification_preferences", ANN, {"mail": "never"})
+    await change("update_notification_preferences", BOB, {"show_text": False})
+    post.app.leader.email.text_allowed = True
+    await post.say(CAT, f"<@{ANN}> <@{BOB}> a secret")
+    ((to, text),) = await post.later(20)
+    assert to == "bob"
+    assert "1 mention on Hearth" in text
+    assert not any(each in text for each in ("secret", "cat:", "#text", str(TEXT)))
+
+
+async def test_a_mail_server_that_is_away_gets_one_mail_later(post: DigestEnv) -> None:
+    await post.say(ANN, f"<@{BOB}> hello")
+    post.box.answer = "451 Later"
+    assert await post.later(30) == []
+    await post.say(ANN, f"<@{BOB}> still there?")
+    post.box.answer = ""
+    ((_, text),) = await post.later(10)
+    assert "2 mentions" in text
+    # The next start must not repeat the email.
+    post.digests = DigestSender(post.app.leader)
+    assert await post.later(90) == []
+    why = await post.app.call("list_notification_decisions", BOB)
+    assert [(each["result"], each["way"]) for each in why] == [("sent", "mail")] * 2
+
+
+async def test_a_daily_mail_arrives_at_eight_in_the_readers_time_zone(post: DigestEnv) -> None:
+    # The web client sends the time zone of the device with this choice.
+    wish = {"mail": "daily", "time_zone": "Asia/Tokyo"}
+    await post.app.call("update_notification_preferences", BOB, wish)
+    clock = post.app.clock
+    eight = datetime(2027, 1, 16, 8, tzinfo=ZoneInfo("Asia/Tokyo")).timestamp()
+    for _ in range(2):
+        await post.say(ANN, f"<@{BOB}> hello")
+        assert await post.later(20) == []
+        clock.seconds += eight - clock.wall() - 2.5 * MINUTE
+        assert await post.later(2) == []
+        ((to, text),) = await post.later(1)
+        assert to == "bob"
+        assert "1 mention" in text
+        eight += 24 * 60 * MINUTE
+
+
+async def test_a_daily_mail_is_sent_after_a_long_stop(post: DigestEnv) -> None:
+    await post.app.call("update_notification_preferences", BOB, {"mail": "daily"})
+    await post.say(ANN, f"<@{BOB}> hello")
+    assert await post.later(1) == []
+    post.app.clock.seconds += 40 * 60 * MINUTE
+    post.digests = DigestSender(post.app.leader)
+    ((to, _),) = await post.later(1)
+    assert to == "bob"
+
+
+async def test_mails_are_in_the_readers_language(post: DigestEnv) -> None:
+    await post.app.call("update_user_settings", BOB, {"locale": "de"})
+    await post.say(ANN, f"<@{BOB}> <@{CAT}> hello")
+    found = dict(await post.later(20))
+    assert found["bob"].startswith("Du hast auf Hearth 1 Erwähnung verpasst.")
+    assert found["cat"].startswith("You missed 1 mention on Hearth.")
+
+
+def test_daily_mails_come_in_the_morning_of_the_reader() -> None:
+    daily = NotificationPreferences(mail="daily", time_zone="Europe/Berlin")
+    evening = 1_766_170_800_000  # 19 December 2025, 19:00 UTC
+    assert (
+        digest_due_ms(evening, evening, 0, daily) == 1_766_214_000_000
+    )  # 20 December, 8:00 in Berlin
+
+
+async def test_a_link_ends_the_mails(post: DigestEnv) -> None:
+    link = unsubscribe_url(post.app.leader, BOB)
+    await unsubscribe(post.app.leader, link.rpartition("/")[2])
+    kept = await post.app.call("get_notification_preferences", BOB)
+    assert kept["mail"] == "never"
+    await post.say(ANN, f"<@{BOB}> hello")
+    assert await post.later(30) == []

@@ -1,0 +1,249 @@
+"""Alerts for operators: how they are stored, logged, shown and mailed."""
+
+import json
+import shutil
+from collections.abc import AsyncGenerator
+from pathlib import Path
+
+import pytest
+
+from hearth.actions.operator.alert_emails import email_alerts
+from hearth.actions.operator.alerts import clear_alert, flush_alerts, raise_alert
+from hearth.actions.users.email_queue import send_due_emails
+from hearth.config import Config
+from hearth.config.sections import PushConfig
+from hearth.core.errors import INVALID_ACCOUNT_TYPE, UNAUTHORIZED
+from hearth.core.operator.events import ServerAlertsUpdate
+from hearth.core.ports.errors import StorageOpenError
+from hearth.core.users.models import User
+from hearth.net.outbound.smtp import SmtpMailer, SmtpSettings
+from hearth.runtime.state.alerts import AlertState
+from hearth.server.notifications.push import configure_push
+from hearth.server.operator.alerts import check_disk_space
+from hearth.server.operator.service_alerts import check_services
+from hearth.server.upgrades.releases import OPT_IN_ALERT, offer_checks
+from hearth.store.health import StoreHealth
+from hearth.store.sql.database import SqlConnection
+from tests.actions.operator.test_moderation import is_refused, operate
+from tests.actions.support.app import ANN, BOB, AppHarness
+from tests.actions.users.test_email import ADDRESS, register_confirmed
+from tests.support.fakes.push_service import FakeFcm
+from tests.support.harness import wait_until
+from tests.support.services.smtp import Mailbox, mailbox, text_of
+
+OVEN = "oven", "The oven is cold.", "Light it."
+DAY_S = 86_400
+
+
+@pytest.fixture
+async def box(app: AppHarness) -> AsyncGenerator[Mailbox]:
+    """Run a mail server. The operator dan has a confirmed address, and the operator ann none."""
+    async with mailbox() as made:
+        account = SmtpSettings(
+            server="127.0.0.1", port=made.port, tls="none", sender="hearth@mail.test", name="Den"
+        )
+        app.leader.email.mailer = SmtpMailer(account, app.clock.now)
+        await register_confirmed(app, made)
+        for name in ("dan", "ann"):
+            await operate(app, "add_operator", user=name)
+        yield made
+
+
+async def shown(app: AppHarness) -> list[tuple[int, list[str]]]:
+    """Return each new event about alerts: its user, and the texts."""
+    await app.call("get_my_user", ANN)  # Events reach the second runtime a step later.
+    events = [event for commit in app.commits for event in commit.events]
+    app.commits.clear()
+    return [
+        (event.user, [alert.text for alert in event.alerts])
+        for event in events
+        if isinstance(event, ServerAlertsUpdate)
+    ]
+
+
+async def mailed(app: AppHarness, box: Mailbox, after_s: float = 0.0) -> list[str]:
+    """Let time pass, and return the emails about alerts that are sent then."""
+    app.clock.seconds += after_s
+    await email_alerts(app.leader)
+    await send_due_emails(app.leader)
+    found = [
+        text_of(letter) for letter in box.letters if "needs your attention" in letter["Subject"]
+    ]
+    box.letters.clear()
+    return found
+
+
+async def test_update_checks_are_offered_once(app: AppHarness) -> None:
+    url = "https://example.org/SHA256SUMS"
+    await offer_checks(app.leader, None)
+    await offer_checks(app.leader, url)
+    (alert,) = app.leader.alerts.active()
+    assert url in alert.remedy
+    await clear_alert(app.leader, OPT_IN_ALERT)
+    app.leader.alerts = AlertState()  # As after a restart.
+    await offer_checks(app.leader, url)
+    assert app.leader.alerts.active() == []
+
+
+async def test_an_alert_is_stored_logged_and_shown_once(
+    app: AppHarness, caplog: pytest.LogCaptureFixture
+) -> None:
+    await operate(app, "add_operator", user="ann")
+    assert await shown(app) == [(ANN, [])]
+    await clear_alert(app.entry, "oven")
+    assert await app.leader.metadata.alerts() == []
+    for _ in range(2):
+        await raise_alert(app.entry, *OVEN)
+        app.clock.seconds += 5
+    assert await shown(app) == [(ANN, ["The oven is cold."])]
+    assert caplog.text.count("alert key=oven: The oven is cold. Light it.") == 1
+    (first,) = (await operate(app, "list_alerts"))["alerts"]
+    app.leader.alerts = AlertState()  # A restart.
+    await raise_alert(app.entry, "oven", "The oven\nis \0frozen.\udcff", "Light it.")
+    assert await shown(app) == [(ANN, ["The oven is frozen."])]
+    assert (await operate(app, "list_alerts"))["alerts"][0]["since"] == first["since"]
+    for _ in range(2):
+        await clear_alert(app.entry, "oven")
+    assert await shown(app) == [(ANN, [])]
+    app.leader.alerts = AlertState()
+    assert await operate(app, "list_alerts") == {"alerts": []}
+
+
+async def test_the_end_of_an_alert_from_before_a_restart_is_logged(
+    app: AppHarness, caplog: pytest.LogCaptureFixture
+) -> None:
+    caplog.set_level("INFO")
+    await raise_alert(app.leader, *OVEN)
+    app.leader.alerts = AlertState()
+    for key in ("oven", "oven", "roof"):
+        await clear_alert(app.leader, key)
+    assert [line for line in caplog.messages if "cleared" in line] == ["alert cleared key=oven"]
+
+
+async def test_only_operators_get_alerts(app: AppHarness) -> None:
+    await raise_alert(app.entry, *OVEN)
+    assert await shown(app) == []
+    await operate(app, "add_operator", user="bob")
+    assert await shown(app) == [(BOB, ["The oven is cold."])]
+    listed = {"id": str(BOB), "username": "bob", "state": "active", "verified": False}
+    assert await operate(app, "list_operators") == {"operators": [listed]}
+    await app.expect_error(UNAUTHORIZED, "put_alert", BOB, {"key": "oven", "problem": None})
+    await operate(app, "remove_operator", user="bob")
+    assert await shown(app) == [(BOB, [])]
+    await raise_alert(app.entry, "roof", "The roof leaks.", "Mend it.")
+    assert await shown(app) == []
+    await app.leader.save([User(id=77, username="robot", bot=True)])
+    await is_refused(app, INVALID_ACCOUNT_TYPE, "add_operator", user="robot")
+    await operate(app, "add_operator", user="bob")
+    await operate(app, "delete_user", user="bob")
+    assert await operate(app, "list_operators") == {"operators": []}
+
+
+async def test_an_alert_is_mailed_once_and_then_weekly(app: AppHarness, box: Mailbox) -> None:
+    await raise_alert(app.entry, *OVEN)
+    await raise_alert(app.entry, "roof", "The {roof} leaks.", "Mend it.")
+    (letter,) = await mailed(app, box)
+    assert "The oven is cold.\n\n→ Light it." in letter
+    assert "The {roof} leaks." in letter
+    assert set(box.recipients) == {ADDRESS}
+    await clear_alert(app.entry, "roof")
+    app.leader.alerts = AlertState()
+    await raise_alert(app.entry, "oven", "The oven is frozen.", "Light it.")
+    assert await mailed(app, box, 7 * DAY_S - 1) == []
+    (letter,) = await mailed(app, box, 1)
+    assert ("frozen" in letter, "roof" in letter) == (True, False)
+    # A problem that returns is mailed again, but not on the same day.
+    await clear_alert(app.entry, "oven")
+    app.clock.seconds += 1
+    await raise_alert(app.entry, *OVEN)
+    assert await mailed(app, box) == []
+    assert len(await mailed(app, box, DAY_S)) == 1
+
+
+async def test_a_mail_waits_until_somebody_can_get_it(app: AppHarness, box: Mailbox) -> None:
+    await operate(app, "suspend_user", user="dan")
+    await raise_alert(app.entry, *OVEN)
+    assert await mailed(app, box) == []
+    await operate(app, "restore_user", user="dan")
+    assert len(await mailed(app, box)) == 1
+
+
+async def test_an_alert_works_while_the_disk_is_full(
+    app: AppHarness, box: Mailbox, caplog: pytest.LogCaptureFixture
+) -> None:
+    def fill(connection: SqlConnection) -> None:
+        # Small rows would fit into pages that exist.
+        connection.execute("CREATE TABLE filler (x)")
+        for table in ("alerts", "letters"):
+            connection.execute(
+                f"CREATE TRIGGER fill_{table} AFTER INSERT ON {table}"
+                " BEGIN INSERT INTO filler VALUES (zeroblob(1000000)); END"
+            )
+        connection.execute("PRAGMA max_page_count = 1")
+
+    write = app.leader.metadata._database.write  # type: ignore[attr-defined]
+    await send_due_emails(app.leader)
+    await write(fill)
+    app.commits.clear()
+    await raise_alert(app.entry, *OVEN)
+    assert "The oven is cold." in caplog.text
+    assert (ANN, ["The oven is cold."]) in await shown(app)
+    box.answer = "451 Later"
+    assert await mailed(app, box) == []
+    box.answer = ""
+    assert len(await mailed(app, box)) == 1
+    assert await mailed(app, box) == []
+    assert await app.leader.metadata.alerts() == []
+    await write(lambda connection: connection.execute("PRAGMA max_page_count = 100000"))
+    await flush_alerts(app.leader)
+    (stored,) = await app.leader.metadata.alerts()
+    assert stored.mailed_at_ms == app.leader.wall_ms()
+
+
+async def test_the_disk_raises_and_clears_alerts(app: AppHarness, tmp_path: Path) -> None:
+    settings = app.leader.settings
+    settings.data = tmp_path
+
+    async def keys(reserve_bytes: int) -> list[str]:
+        settings.reserve_bytes = reserve_bytes
+        await check_disk_space(app.leader)
+        return [each.key for each in app.leader.alerts.active()]
+
+    assert await keys(1 << 60) == ["disk-full"]
+    # After an alert, the disk must have a tenth more space than the limit.
+    assert await keys(int(shutil.disk_usage(tmp_path).free * 0.91)) == ["disk-low"]
+    assert await keys(-(1 << 40)) == []
+
+
+def keys(app: AppHarness) -> set[str]:
+    return {each.key for each in app.leader.alerts.active()}
+
+
+async def test_a_dismissed_alert_returns_while_the_service_fails(app: AppHarness) -> None:
+    valkey = StoreHealth()
+    valkey.failed(StorageOpenError("Wrong password."))
+    for _ in range(2):
+        check_services(app.leader, valkey, has_bucket=False)
+        await wait_until(lambda: keys(app) == {"valkey"})
+        await operate(app, "delete_alert", key="valkey")
+        assert not keys(app)
+
+
+async def test_the_alert_of_a_former_bucket_ends(app: AppHarness) -> None:
+    for key in ("bucket-write", "valkey"):
+        await raise_alert(app.leader, key, "It is full.", "Free space.")
+    check_services(app.leader, StoreHealth(), has_bucket=True)
+    await wait_until(lambda: "valkey" not in keys(app))
+    assert keys(app) == {"bucket-write"}
+    check_services(app.leader, StoreHealth(), has_bucket=False)
+    await wait_until(lambda: not keys(app))
+
+
+async def test_a_repaired_firebase_account_ends_its_alert(app: AppHarness, tmp_path: Path) -> None:
+    file = tmp_path / "firebase.json"
+    config = Config(push=PushConfig(fcm_account=file))
+    await configure_push(config, app.leader).close()
+    await wait_until(lambda: keys(app) == {"push-firebase"})
+    file.write_text(json.dumps(FakeFcm(set()).account("http://127.0.0.1")))
+    await configure_push(config, app.leader).close()
+    await wait_until(lambda: not keys(app))

@@ -1,0 +1,14 @@
+"""The copy of a guild that another process gets."""
+
+from hearth.runtime.rpc import decode_snapshot, encode_snapshot
+from tests.actions.support.app import GUILD, AppHarness
+
+
+async def test_a_copy_is_equal_and_has_each_id_once(app: AppHarness) -> None:
+    original = (await app.leader.load_aggregate(GUILD)).snapshot
+    copy = decode_snapshot(encode_snapshot(original, 1))
+    assert len(copy.members) > 1
+    assert copy.members == original.members
+    assert copy.users == {each: original.users[each] for each in original.members}
+    assert all(copy.users[each].id is copy.members[each].user_id is each for each in copy.members)
+    assert len({id(member.guild_id) for member in copy.members.values()}) == 1

@@ -1,0 +1,372 @@
+"""Runtimes in memory for tests of operations: one, or two where calls enter at the wrong one."""
+
+import asyncio
+import tempfile
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Any
+
+import msgspec
+import pytest
+from msgspec import Struct
+
+from hearth.actions.all import MODULES
+from hearth.core.commits import Commit, decode_commit, encode_commit
+from hearth.core.errors import ApiError, ErrorSpec
+from hearth.core.fingerprints import stored_parts
+from hearth.core.guilds.channels import Channel, ChannelType, Overwrite
+from hearth.core.guilds.members import Member
+from hearth.core.guilds.models import Guild, Snapshot
+from hearth.core.guilds.roles import Role
+from hearth.core.ids import SnowflakeGenerator
+from hearth.core.messages.files.attachments import Upload
+from hearth.core.operations import OPERATIONS, OperationResult, Principal
+from hearth.core.permissions import DEFAULT_PERMISSIONS, P
+from hearth.core.ports.workers import LocalPlacement, RpcClient
+from hearth.core.rate_limits import RateLimitStatus
+from hearth.core.serialization import decode, decode_query
+from hearth.core.threads.snapshots import thread_rows
+from hearth.core.users.models import User
+from hearth.net.cluster.remote_log import RemoteLog
+from hearth.net.workers.connection import FrameKind
+from hearth.net.workers.log_reads import handle_log_read
+from hearth.runtime import rpc
+from hearth.runtime.bus import MemoryBus
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.settings import RuntimeSettings
+from hearth.store.images.pool import ImagePool
+from hearth.store.metadata import SqlMetadataStore
+from hearth.store.metadata.schema import TABLES
+from hearth.store.search.fts import FtsIndex
+from hearth.store.sql.database import SqlConnection
+from hearth.util.tasks import BackgroundTasks
+from tests.support.memory_metadata import memory_store
+from tests.support.memory_stores import MemoryBlobStore, MemoryLog
+
+assert MODULES
+
+ANN, BOB, CAT = 1001, 1002, 1003
+GUILD, TEXT, HIDDEN, MODS = 2000, 2001, 2002, 2003
+
+
+CHANGED_ON_ERROR = {
+    # A proof of identity works once, whatever the outcome. Otherwise it could be replayed.
+    "login_with_passkey": {"passkeys", "used_challenges"},
+    "login_with_sso": {"links"},
+    "link_identity": {"links"},
+    "prove_with_sso": {"links"},
+    # As on Discord, a deleted message is unknown. Its author still erases the copy for the undo.
+    "delete_message": {"kept_messages", "kept_blobs"},
+}
+"""The tables that an operation may change although it is refused."""
+
+BACKGROUND_TABLES = {"read_states", "interactions", "ephemeral_messages", "webhook_uses"}
+"""Tables that earlier calls fill in the background."""
+
+
+def _all_rows(connection: SqlConnection) -> dict[str, object]:
+    names = {table.name for table in TABLES} - BACKGROUND_TABLES
+    return {name: set(connection.all(f"SELECT * FROM {name}")) for name in names}
+
+
+class SharedStores:
+    """A directory that tests share. Without one, each `AppHarness` opens and closes its own."""
+
+    directory: SqlMetadataStore | None = None
+
+
+class FakeClock:
+    """A clock that moves only when a test moves it."""
+
+    def __init__(self) -> None:
+        self.seconds = 1000.0
+
+    def now(self) -> float:
+        """Return monotonic seconds."""
+        return self.seconds
+
+    def wall(self) -> float:
+        """Return Unix time in seconds."""
+        return 1_800_000_000.0 + self.seconds
+
+
+class SerializingBus(MemoryBus):
+    """A commit bus whose second subscriber gets commits as bytes, one event-loop step later."""
+
+    def publish(self, commit: Commit) -> None:
+        """Give `commit` to the owner at once, and to the others as if it came over the network."""
+        leader, *others = self._subscribers
+        leader(commit)
+        for receive in others:
+            asyncio.get_running_loop().call_soon(receive, decode_commit(encode_commit(commit)))
+
+
+class InProcessRpc:
+    """A link to another Runtime of this process that transfers bytes."""
+
+    is_synced = True
+
+    def __init__(self, leader: Runtime) -> None:
+        self._owner = leader
+
+    async def call(
+        self,
+        name: str,
+        caller: Principal,
+        params: dict[str, int | str],
+        body: Struct | None,
+        query: Struct | None,
+        reason: str | None,
+        uploads: Sequence[Upload] = (),
+    ) -> OperationResult:
+        """Run the call at the owner."""
+        frame = rpc.encode_call(name, caller, params, body, query, reason, uploads)
+        return rpc.decode_result(name, await rpc.handle_call(self._owner, frame))
+
+    async def count(
+        self, name: str, caller: Principal, params: dict[str, int | str]
+    ) -> RateLimitStatus | None:
+        """Count the call at the owner."""
+        answer = await rpc.handle_call(self._owner, rpc.encode_count(name, caller, params))
+        await asyncio.sleep(0)  # As on a wire, the answer follows all earlier commits.
+        return rpc.decode_result(name, answer).limit
+
+    async def snapshot(self, aggregate_id: int) -> Snapshot | None:
+        """Return the owner's snapshot."""
+        aggregate = await self._owner.load_aggregate(aggregate_id)
+        return rpc.decode_snapshot(rpc.encode_snapshot(aggregate.snapshot, aggregate.version))
+
+
+class FollowerLog(RemoteLog):
+    """The log of a worker of a cluster. It takes the heads of channels from the owner's log."""
+
+    def __init__(self, log: MemoryLog) -> None:
+        async def ask(kind: FrameKind, data: bytes) -> bytes:
+            return await handle_log_read(log, data) if kind is FrameKind.READ else b""
+
+        super().__init__(ask)
+        for name in ("last_id", "last_pin_ms", "pinned", "pins"):
+            setattr(self, name, getattr(log, name))
+
+
+class RemotePlacement:
+    """The placement of a Runtime that owns no data."""
+
+    def __init__(self, leader: Runtime) -> None:
+        self._link = InProcessRpc(leader)
+
+    def leader_for(self, aggregate_id: int) -> RpcClient | None:
+        """Return the link to the other Runtime."""
+        return self._link
+
+
+class AppHarness:
+    """A guild with an owner (ann), a member (bob) and a moderator (cat), in one Runtime or two."""
+
+    def __init__(
+        self, leader: Runtime, entry: Runtime, commits: list[Commit], clock: FakeClock
+    ) -> None:
+        self.leader = leader
+        self.entry = entry
+        self.commits = commits
+        self.clock = clock
+        self.drafts: tempfile.TemporaryDirectory[str] | None = None
+        self.bots: set[int] = set()
+        """IDs of users that call as bots."""
+        self.principals: dict[int, Principal] = {}
+        """Callers as a token identifies them: people, except those in `bots`."""
+
+    @classmethod
+    async def build(cls, runtimes: int) -> "AppHarness":
+        """Open the stores and fill the guild."""
+        clock, tasks, bus, commits = (
+            FakeClock(),
+            BackgroundTasks(),
+            SerializingBus(),
+            list[Commit](),
+        )
+        directory = SharedStores.directory or await memory_store()
+        log = MemoryLog(wall=clock.wall)
+        blobs, drafts = MemoryBlobStore(wall=clock.wall), tempfile.TemporaryDirectory()
+        more: dict[str, Any] = {
+            "directory": directory,
+            "log": log,
+            "blobs": blobs,
+            "pictures": ImagePool(blobs, MemoryBlobStore(wall=clock.wall), Path(drafts.name)),
+            "bus": bus,
+            "clock": clock,
+            "tasks": tasks,
+            "search": await FtsIndex.open(None),
+        }
+        more["settings"] = RuntimeSettings(key=bytes(32))
+        leader = Runtime(**more, placement=LocalPlacement(), ids=SnowflakeGenerator(0))
+        entry = leader
+        if runtimes == 2:
+            more["log"] = FollowerLog(log)
+            entry = Runtime(**more, placement=RemotePlacement(leader), ids=SnowflakeGenerator(1))
+        entry.receivers.append(lambda aggregate, before, commit: commits.append(commit))
+        users = [
+            User(id=i, username=name) for i, name in ((ANN, "ann"), (BOB, "bob"), (CAT, "cat"))
+        ]
+        denied = (
+            overwrite(GUILD, deny=P.VIEW_CHANNEL),
+            overwrite(MODS, allow=P.VIEW_CHANNEL),
+        )
+        await leader.save(
+            [
+                *users,
+                Guild(id=GUILD, name="Den", owner_id=ANN),
+                Role(id=GUILD, guild_id=GUILD, name="@everyone", permissions=DEFAULT_PERMISSIONS),
+                Role(
+                    id=MODS,
+                    guild_id=GUILD,
+                    name="mods",
+                    position=5,
+                    permissions=P.MANAGE_CHANNELS
+                    | P.MANAGE_ROLES
+                    | P.MANAGE_MESSAGES
+                    | P.PIN_MESSAGES,
+                ),
+                Channel(id=TEXT, guild_id=GUILD, type=ChannelType.GUILD_TEXT, name="text"),
+                Channel(
+                    id=HIDDEN,
+                    guild_id=GUILD,
+                    type=ChannelType.GUILD_TEXT,
+                    name="hidden",
+                    overwrites=denied,
+                ),
+                Member(guild_id=GUILD, user_id=ANN, joined_at_ms=1),
+                Member(guild_id=GUILD, user_id=BOB, joined_at_ms=2),
+                Member(guild_id=GUILD, user_id=CAT, joined_at_ms=3, roles=(MODS,)),
+            ],
+            aggregate_id=GUILD,
+        )
+        await entry.load_aggregate(GUILD)
+        commits.clear()
+        app = cls(leader, entry, commits, clock)
+        app.drafts = drafts
+        return app
+
+    async def call(
+        self,
+        name: str,
+        who: int,
+        body: Any = None,
+        *,
+        query: dict[str, str] | None = None,
+        reason: str | None = None,
+        uploads: Sequence[Upload] = (),
+        **params: int | str,
+    ) -> Any:
+        """Run a user's call as the HTTP API does, and return the reply as JSON data."""
+        operation = OPERATIONS[name]
+        form = None
+        if operation.body is not None:
+            form = decode(operation.body, msgspec.json.encode(body or {}))
+        decoded_query = None
+        if operation.query is not None:
+            decoded_query = decode_query(operation.query, query or {})
+        kind = "bot" if who in self.bots else "user"
+        principal = self.principals.get(who) or Principal(kind=kind, user_id=who)
+        reply = await dispatch(
+            self.entry, operation, principal, params, form, decoded_query, reason, uploads
+        )
+        await asyncio.sleep(0)
+        return msgspec.json.decode(msgspec.json.encode(reply.value))
+
+    async def expect_error(
+        self, error: ErrorSpec, name: str, who: int, body: Any = None, **more: Any
+    ) -> ApiError:
+        """Run a call that must fail with `error`, send no events and change nothing."""
+        before = await self.state()
+        with pytest.raises(ApiError) as caught:
+            await self.call(name, who, body, **more)
+        assert caught.value.error is error, caught.value.error
+        assert self.take_events() == []
+        await self.assert_unchanged(before, name)
+        return caught.value
+
+    async def assert_unchanged(self, before: dict[str, object], operation: str) -> None:
+        """Fail with the names of the parts that differ from an earlier `state`."""
+        now = await self.state()
+        compared = (before.keys() & now.keys()) - CHANGED_ON_ERROR.get(operation, set())
+        changed = [name for name in compared if before[name] != now[name]]
+        assert not changed, f"the refused {operation} changed {changed}"
+
+    async def state(self) -> dict[str, object]:
+        """Return what a refused call must leave alone: SQL rows and slow mode turns."""
+        state: dict[str, object] = {"slow mode": dict(self.leader.counters.slow_mode.rows)}
+        directory = self.leader.metadata
+        assert isinstance(directory, SqlMetadataStore)
+        # Tasks of earlier calls may write anything. PostgreSQL's tests also run on SQLite.
+        tasks = {task.get_name() for task in self.leader.tasks._running if not task.done()}
+        if tasks <= {"read-marks", "interactions"} and directory is not SharedStores.directory:
+            state |= await directory._database.read(_all_rows)
+        return state
+
+    async def join(self, user_id: int) -> None:
+        """Make a user a member, without events."""
+        aggregate = await self.leader.load_aggregate(GUILD)
+        async with aggregate.call_state.lock:
+            member = Member(guild_id=GUILD, user_id=user_id, joined_at_ms=1)
+            await self.leader.commit(aggregate, [member], (), ())
+
+    async def snapshot(self) -> Snapshot:
+        """Return the guild as the entry process sees it, after comparing it with the owner's."""
+        own, replica = (
+            await self.leader.load_aggregate(GUILD),
+            await self.entry.load_aggregate(GUILD),
+        )
+        assert own.snapshot is not None
+        assert replica.snapshot is not None
+        assert own.version == replica.version
+        entities = ("guild", "channels", "roles", "members", "emojis", "stickers", "webhooks")
+        entities += ("automod_rules", "sounds")
+        voice = ("voice_states", "voice_channels", "stages", "calls")
+        for name in (*entities, *voice):
+            assert getattr(own.snapshot, name) == getattr(replica.snapshot, name)
+        for name in ("threads", "archived"):
+            ours, theirs = getattr(own.snapshot, name), getattr(replica.snapshot, name)
+            assert thread_rows(ours.values()) == thread_rows(theirs.values())
+        return replica.snapshot
+
+    def take_events(self) -> list[str]:
+        """Return the names of new events at the entry process, and forget them."""
+        names = [event.name for commit in self.commits for event in commit.events]
+        self.commits.clear()
+        return names
+
+    async def differences(self) -> list[tuple[object, object]]:
+        """Return the parts of aggregates that differ between memory and SQL.
+
+        After a takeover, such a difference would make the sessions of the aggregate identify again.
+        """
+        await self.leader.tasks.wait("commit")
+        found: list[tuple[object, object]] = []
+        for key, aggregate in [*self.leader.aggregates.items()]:
+            if aggregate.snapshot is not None:
+                stored = await self.leader.metadata.load_snapshot(key)
+                ours = stored_parts(aggregate.snapshot)
+                theirs = [None] * len(ours) if stored is None else stored_parts(stored)
+                found += [pair for pair in zip(ours, theirs, strict=True) if pair[0] != pair[1]]
+        return found
+
+    async def close(self) -> None:
+        """Close the stores."""
+        await self.leader.tasks.close()
+        await self.leader.log.close()
+        await self.leader.images.close()
+        await self.leader.images.cache.close()
+        await self.leader.blobs.close()
+        if self.drafts is not None:
+            self.drafts.cleanup()
+        if self.leader.search.index is not None:
+            await self.leader.search.index.close()
+        if self.leader.metadata is not SharedStores.directory:
+            await self.leader.metadata.close()
+
+
+def overwrite(target: int, *, allow: int = 0, deny: int = 0) -> Overwrite:
+    """Return a permission overwrite for a role."""
+    return Overwrite(target, 0, allow, deny)

@@ -1,0 +1,127 @@
+"""Damaged data that `check` finds in a `MetadataStore`."""
+
+import pytest
+from msgspec.structs import replace
+
+from hearth.core.guilds.channels import Channel
+from hearth.store.metadata import SqlMetadataStore
+from hearth.store.metadata.schema import TABLES
+from hearth.store.sql.database import SqlConnection
+from tests.contract.samples import entities
+from tests.contract.samples.entities import CATEGORY, run_sql
+
+FAULTS = [
+    ("DELETE FROM roles WHERE id = 1000", ["Guild 1000 has no @everyone role."]),
+    (
+        "DELETE FROM members WHERE user_id = 100",
+        ["Guild 1000 is owned by user 100, who is not a member."],
+    ),
+    (
+        "UPDATE channels SET parent_id = 5 WHERE id = 1002",
+        ["Channel 1002 is under channel 5, which is not in its guild."],
+    ),
+    (
+        "UPDATE members SET roles = '[1003,6]' WHERE user_id = 101",
+        ["Member 101 of guild 1000 has role 6, which is not in the guild."],
+    ),
+    (
+        "UPDATE channels SET type = 3, owner_id = 102 WHERE id = 1008",
+        ["Group DM 1008 is owned by user 102, who is not in it."],
+    ),
+    (
+        "UPDATE recipients SET channel_id = 1002 WHERE user_id = 101",
+        ["User 101 is a recipient of channel 1002, which is a guild's."],
+    ),
+    (
+        "UPDATE members SET roles = '[' WHERE user_id = 101",
+        ["Table members, guild_id 1000, user_id 101: roles is not the JSON it should be."],
+    ),
+    (
+        "UPDATE channels SET overwrites = '[7]' WHERE id = 1002",
+        ["Table channels, id 1002: overwrites is not the JSON it should be."],
+    ),
+    (
+        "UPDATE audit_log SET changes = 'x' WHERE id = 1010",
+        ["Table audit_log, id 1010: changes is not the JSON it should be."],
+    ),
+]
+
+DAMAGED = [
+    (
+        "UPDATE audit_log SET reason = CAST(x'61ff' AS TEXT) WHERE id = 1010",
+        ["Table audit_log, id 1010: reason is not valid UTF-8."],
+    ),
+    (
+        "UPDATE members SET roles = CAST(x'5bff5d' AS TEXT) WHERE user_id = 101",
+        ["Table members, guild_id 1000, user_id 101: roles is not valid UTF-8."],
+    ),
+    (
+        "UPDATE tokens SET os = CAST(x'ff' AS TEXT)",
+        [f"Table tokens, hash {entities.token.hash.hex().upper()}: os is not valid UTF-8."],
+    ),
+]
+
+
+SQLITE = pytest.mark.parametrize("place", ["memory", "file"], indirect=True)
+"""PostgreSQL stores valid text only, and no row without its parent."""
+
+
+def texts() -> list[tuple[str, str]]:
+    return [(table.name, column) for table in TABLES for column in table.text_columns]
+
+
+@pytest.mark.parametrize(
+    "place", ["memory", pytest.param("file", marks=pytest.mark.slow)], indirect=True
+)
+@pytest.mark.parametrize(("table", "column"), texts())
+async def test_check_reports_invalid_text(
+    populated: SqlMetadataStore, table: str, column: str
+) -> None:
+    """The check reports the table and column of the text instead of failing."""
+    # The code of an invite is a foreign key, so both of its tables change at once.
+    linked = ["invites", "invite_targets"]
+    tables = linked if table in linked and column == "code" else [table]
+    changes = [f"UPDATE {table} SET {column} = CAST(x'ff' AS TEXT) || {column}" for table in tables]
+    await populated._database.write(lambda c: [c.execute(change) for change in changes])
+    found = await populated.check()
+    assert any(f"{column} is not valid UTF-8" in each and table in each for each in found), found
+
+
+@pytest.mark.parametrize(("sql", "sentences"), FAULTS, ids=[sql[:30] for sql, _ in FAULTS])
+async def test_check_finds(populated: SqlMetadataStore, sql: str, sentences: list[str]) -> None:
+    assert await populated.check() == []
+    await run_sql(populated, sql)
+    assert await populated.check() == sentences
+
+
+@SQLITE
+@pytest.mark.parametrize(("sql", "sentences"), DAMAGED, ids=[sql[:30] for sql, _ in DAMAGED])
+async def test_check_finds_damaged_text(
+    populated: SqlMetadataStore, sql: str, sentences: list[str]
+) -> None:
+    await run_sql(populated, sql)
+    assert await populated.check() == sentences
+
+
+async def test_check_finds_a_parent_in_another_guild(populated: SqlMetadataStore) -> None:
+    other = [replace(entities.guild, id=2000), replace(entities.everyone, id=2000, guild_id=2000)]
+    other += [replace(entities.ann_member, guild_id=2000, roles=())]
+    child = Channel(id=2001, guild_id=2000, type=0, name="c", parent_id=CATEGORY)
+    await populated.commit([*other, child], [])
+    assert await populated.check() == [
+        f"Channel 2001 is under channel {CATEGORY}, which is not in its guild."
+    ]
+
+
+@SQLITE
+async def test_check_finds_rows_without_their_parents(populated: SqlMetadataStore) -> None:
+    def cut(connection: SqlConnection) -> None:
+        connection.rollback()
+        connection.set_foreign_keys(False)
+        connection.begin(True)
+        connection.execute("DELETE FROM users WHERE id = 102")
+
+    await populated._database.write(cut)
+    assert await populated.check() == [
+        "Row 103 of table applications names a row of users that does not exist."
+    ]

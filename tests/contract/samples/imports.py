@@ -1,0 +1,69 @@
+"""The part of the test data (`entities.py`) that imports store."""
+
+from msgspec import Struct
+from msgspec.structs import replace
+
+from hearth.core.imports.foreign import ImportLoss
+from hearth.core.imports.models import (
+    ClosedChannel,
+    ImportCounts,
+    ImportCursor,
+    ImportedEntity,
+    ImportedPage,
+    ImportRun,
+    PreflightResult,
+)
+from hearth.core.ports.metadata import MetadataStore
+
+GUILD, CHANNEL, ANN = 1000, 1002, 100
+
+_losses = (ImportLoss(reason="message_id_taken", subject="täglich", count=2),)
+stopped_import = ImportRun(
+    id=841,
+    state="stopped",
+    kind="discord",
+    path="old.zip",
+    address="https://old.example",
+    token=b"\x00\xff",
+    source_guild_id=GUILD,
+    guild_id=GUILD,
+    name="Den",
+    owner_id=ANN,
+    follow=True,
+    open_channels=True,
+    checked=PreflightResult(
+        counts=ImportCounts(messages=9), closed=(ClosedChannel(1 << 62, "a"),), losses=_losses
+    ),
+    done=ImportCounts(messages=2, file_bytes=1 << 40),
+    messages_read=4,
+    phase="messages",
+    channel="täglich",
+    losses=_losses,
+    reason="disk_full",
+    subject="täglich",
+    worked_ms=1 << 33,
+    started_at_ms=1 << 41,
+    fetched_at_ms=1 << 42,
+)
+cursor = ImportCursor(import_id=841, channel_id=CHANNEL, last_id=1 << 62)
+thing = ImportedEntity(guild_id=GUILD, kind="part", id=CHANNEL)
+page = ImportedPage(channel_id=CHANNEL, first_id=1, last_id=1 << 62, ids=bytes(16))
+
+IMPORTS: list[Struct] = [page, thing, cursor, stopped_import]
+
+CHANGED_IMPORTS: list[Struct] = [
+    replace(stopped_import, token=None, checked=None),
+    replace(cursor, last_id=5),
+    thing,
+    replace(page, ids=bytes(8)),
+]
+
+
+async def stored_imports(directory: MetadataStore) -> list[Struct | None]:
+    """Return the records of `IMPORTS` that still exist."""
+    return [
+        *await directory.list_import_runs(),
+        *await directory.list_import_cursors(stopped_import.id),
+        *await directory.list_imported_entities(GUILD),
+        *await directory.list_imported_pages(CHANNEL, 0, 1 << 62),
+    ]

@@ -1,0 +1,100 @@
+"""Test data of what can be undone, in which no field has its default."""
+
+from msgspec import Struct
+from msgspec.structs import replace
+
+from hearth.core.guilds.bans import Ban
+from hearth.core.guilds.channels import Channel, Overwrite
+from hearth.core.guilds.members import Member
+from hearth.core.guilds.roles import Role
+from hearth.core.messages.erasure.models import Erasure, MessageCopy, RetainedTitle
+from hearth.core.messages.files.assets import Asset
+from hearth.core.moderation.undo import models
+from hearth.store.metadata import SqlMetadataStore
+from hearth.store.metadata.queries.erasure import ERASURES
+
+GUILD, CHANNEL, ANN, BOB = 1000, 1002, 100, 101
+ACTION, DELETED, MESSAGE = 950, 951, 952
+
+action = models.ModeratorAction(
+    id=ACTION,
+    guild_id=GUILD,
+    user_id=ANN,
+    action_type=12,
+    target_id=DELETED,
+    reason="tidy",
+    effects=(
+        models.ChannelDeleted(DELETED),
+        models.RoleDeleted(Role(id=953, guild_id=GUILD, name="old", permissions=1 << 50)),
+        models.BanChanged(Ban(guild_id=GUILD, user_id=BOB, reason="spam"), added=True),
+        models.MembersRemoved((BOB,)),
+        models.FieldChanged("channel", CHANNEL, "topic", None, "new"),
+        models.OverwriteChanged(CHANNEL, 953, Overwrite(953, 0, 1, 2), None),
+        models.HoldersChanged(953, given=False, user_ids=(ANN,)),
+        models.ChannelCreated(954, "spam"),
+        models.RoleCreated(955, "evil"),
+    ),
+    undoes=949,
+    undone=True,
+)
+message = models.RetainedMessage(
+    id=MESSAGE,
+    action_id=ACTION,
+    channel_id=CHANNEL,
+    author_id=BOB,
+    record=b"\x01\x00",
+    pinned_at_ms=7,
+    marks=(models.RetainedMark(b"r\xf0", b"fire", (ANN, BOB)),),
+)
+_member = Member(guild_id=GUILD, user_id=BOB, joined_at_ms=3, nick="Bobby", roles=(953,))
+_asset = Asset(path="a/b", hash="ab", blob=b"\x01" * 32, type="png", guild_id=GUILD, user_id=BOB)
+membership = models.RetainedMember(action_id=ACTION, guild_id=GUILD, user_id=BOB, member=_member)
+image = models.RetainedBlob(
+    action_id=ACTION, name="a/b", blob=_asset.blob, user_id=BOB, asset=_asset
+)
+file = models.RetainedBlob(action_id=ACTION, name="956", blob=_asset.blob, message_id=MESSAGE)
+deleted = Channel(id=DELETED, guild_id=GUILD, type=0, name="deleted")
+mark = models.DeletedChannel(channel_id=DELETED, action_id=ACTION)
+title = RetainedTitle(thread_id=CHANNEL, action_id=ACTION, user_id=BOB, name="Spam")
+copy = MessageCopy(
+    channel_id=CHANNEL, id=957, source_channel_id=CHANNEL, source_id=MESSAGE, hidden=True
+)
+erasure = Erasure(user_id=BOB, state=1)
+
+UNDOS: list[Struct] = [
+    action,
+    deleted,
+    mark,
+    membership,
+    message,
+    image,
+    file,
+    title,
+    copy,
+    erasure,
+]
+
+CHANGED_UNDOS: list[Struct] = [
+    replace(action, undone=False),
+    replace(message, marks=()),
+    replace(membership, member=None),
+    replace(image, asset=None),
+    mark,
+    replace(title, name="Ham"),
+    replace(copy, hidden=False),
+    replace(erasure, state=2),
+]
+
+
+async def stored_undos(directory: SqlMetadataStore) -> list[Struct]:
+    """Return the records of `UNDOS` that still exist."""
+    return [
+        *await directory.get_moderator_actions(GUILD, [ACTION]),
+        *(each for pair in await directory.list_deleted_channels(GUILD) for each in pair),
+        *await directory.list_retained_members(ACTION),
+        *await directory.list_retained_copies(MESSAGE),
+        *await directory.list_retained_blobs(ACTION),
+        *await directory.retained_titles([ACTION]),
+        *await directory.copies_of([MESSAGE]),
+        *await directory._few(ERASURES, ""),
+    ]

@@ -1,0 +1,132 @@
+"""Failed requests and awkward moments, which must not cost the person their place or their text."""
+
+import asyncio
+from collections.abc import Callable
+from datetime import UTC, datetime, timedelta
+
+import pytest
+from playwright.async_api import Browser, Route, expect
+
+from tests.e2e.support.browser import TIMEOUT_MS, WebUser
+from tests.support.harness import POLL_INTERVAL_S, Client, Server
+
+
+async def _lose(route: Route) -> None:
+    """Answer nothing, as without a network."""
+    await route.abort()
+
+
+@pytest.mark.slow
+async def test_one_failed_request_costs_one_part_of_the_page(
+    server: Server, browser: Browser, clients: Callable[[str], Client]
+) -> None:
+    here, there = clients("ann"), clients("bob")
+    guild = (await here.get("/users/@me/guilds")).body[0]["id"]
+    for number in range(12):
+        made = (await here.post(f"/guilds/{guild}/channels", {"name": f"room-{number}"})).body
+        await there.post(f"/channels/{made['id']}/messages", {"content": f"hello {number}"})
+    ann = await WebUser.open(browser, server, "ann")
+    page = ann.page
+    # The newest channel comes first.
+    await page.route(f"**/channels/{made['id']}/messages/count*", _lose)
+    await page.get_by_role("button", name="Inbox").click()
+    inbox = page.get_by_role("complementary", name="Inbox")
+    await inbox.get_by_role("radio", name="Unread").click()
+    cards = inbox.get_by_role("article")
+    await expect(cards.first).to_contain_text("Can't reach the server.")
+    await expect(cards.nth(1)).to_contain_text("hello 10")
+    # Previews load as they come into view, and the list keeps the focus and its position.
+    await cards.first.focus()
+    for number in range(10, -1, -1):
+        await page.keyboard.press("ArrowDown")
+        await expect(cards.nth(11 - number)).to_be_focused()
+        await expect(cards.nth(11 - number)).to_contain_text(f"hello {number}")
+    await page.route("**/users/@me/devices", _lose)
+    await page.goto(f"{server.url}/settings/notifications")
+    await expect(page.get_by_role("heading", name="Quiet hours")).to_be_visible()
+    assert ann.faults == []
+
+
+async def test_nothing_typed_or_chosen_is_lost(
+    server: Server, browser: Browser, clients: Callable[[str], Client]
+) -> None:
+    bob = (await clients("bob").get("/users/@me")).body["id"]
+    ann = await WebUser.open(browser, server, "ann")
+    page = ann.page
+    await page.get_by_role("region", name="You").get_by_role("button").first.click()
+    await page.get_by_role("menuitem", name="Set custom status").click()
+    status = page.get_by_role("dialog", name="Custom status")
+    await status.get_by_label("What's happening?").fill("Baking")
+    await status.get_by_role("button", name="Choose an emoji").click()
+    await expect(page.get_by_label("Search emoji")).to_be_focused()
+    # Escape closes one thing at a time.
+    await page.keyboard.press("Escape")
+    await expect(page.get_by_label("Search emoji")).to_have_count(0)
+    await expect(status.get_by_label("What's happening?")).to_have_value("Baking")
+    await status.get_by_role("button", name="Save").click()
+    # A note that could not be saved is there again, and is saved then.
+    await ann.go("Den")
+    member = page.get_by_role("complementary", name="Members").get_by_role("button", name="bob")
+    note = page.get_by_role("dialog", name="bob's profile").get_by_role("textbox", name="Note")
+    await page.route("**/users/@me/notes/*", _lose)
+    await member.click()
+    await note.fill("owes me a book")
+    await page.keyboard.press("Escape")
+    await expect(page.get_by_text("Can't reach the server.")).to_be_visible()
+    await page.unroute("**/users/@me/notes/*")
+    await member.click()
+    await expect(note).to_have_value("owes me a book")
+    async with page.expect_response("**/users/@me/notes/*"):
+        await page.keyboard.press("Escape")
+    assert (await clients("ann").get(f"/users/@me/notes/{bob}")).body["note"] == "owes me a book"
+    # Days that are chosen before the server has answered belong together.
+    await page.goto(f"{server.url}/settings/notifications")
+    await page.get_by_role("button", name="Add quiet hours").click()
+    answer = asyncio.Event()
+
+    async def wait(route: Route) -> None:
+        await answer.wait()
+        await route.continue_()
+
+    await page.route("**/users/@me/notification-preferences", wait)
+    for day in ("Sat", "Sun"):
+        await page.get_by_role("checkbox", name=day).uncheck()
+    answer.set()
+    async with asyncio.timeout(TIMEOUT_MS / 1000):
+        days = None
+        while days != [0, 1, 2, 3, 4]:
+            preferences = (await clients("ann").get("/users/@me/notification-preferences")).body
+            days = preferences["quiet_hours"][0]["days"]
+            await asyncio.sleep(POLL_INTERVAL_S)
+    for day in ("Sat", "Sun"):
+        await expect(page.get_by_role("checkbox", name=day)).not_to_be_checked()
+    assert ann.faults == []
+
+
+@pytest.mark.slow
+async def test_an_old_failure_is_no_news(
+    server: Server, browser: Browser, clients: Callable[[str], Client]
+) -> None:
+    ann, bob = clients("ann"), clients("bob")
+    guild = (await ann.get("/users/@me/guilds")).body[0]["id"]
+    channels = (await ann.get(f"/guilds/{guild}/channels")).body
+    channel = next(channel["id"] for channel in channels if channel["name"] == "general")
+    later = (datetime.now(UTC) + timedelta(hours=1)).isoformat()
+    message = {"channel_id": channel, "content": "hello", "scheduled_at": later}
+    made = (await bob.post("/users/@me/scheduled-messages", message)).body
+    silent = {"type": 0, "deny": str(1 << 11)}
+    await ann.put(f"/channels/{channel}/permissions/{guild}", silent)
+    now = {"scheduled_at": datetime.now(UTC).isoformat()}
+    await bob.patch(f"/users/@me/scheduled-messages/{made['id']}", now)
+    async with asyncio.timeout(TIMEOUT_MS / 1000):
+        error = None
+        while not error:
+            error = (await bob.get("/users/@me/scheduled-messages")).body[0]["error"]
+            await asyncio.sleep(POLL_INTERVAL_S)
+    await ann.delete(f"/channels/{channel}/permissions/{guild}")
+    reader = await WebUser.open(browser, server, "bob")
+    await reader.go("Den")
+    failed = reader.page.get_by_role("button", name="1 scheduled message wasn't sent")
+    await expect(failed).to_be_visible()
+    assert await reader.page.get_by_text("A scheduled message wasn't sent.").count() == 0
+    assert reader.faults == []

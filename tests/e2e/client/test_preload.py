@@ -1,0 +1,96 @@
+"""The connection and the first messages are requested before the client's scripts have arrived."""
+
+import asyncio
+from collections.abc import Callable
+
+import pytest
+from playwright.async_api import Browser, Page, Route, WebSocket, expect
+
+from tests.e2e.support.browser import SENT_MESSAGES, WebUser
+from tests.support.harness import Client, Server
+
+
+async def channel_of(ann: Client) -> tuple[str, str]:
+    """Return the first community of a person, and its main channel."""
+    guild = (await ann.get("/users/@me/guilds")).body[0]["id"]
+    return guild, (await ann.get(f"/guilds/{guild}")).body["system_channel_id"]
+
+
+async def hold(page: Page, pattern: str) -> tuple[asyncio.Event, asyncio.Event]:
+    """Keep the reply to the first request back. Return when it is there, and what lets it go on."""
+    read, free = asyncio.Event(), asyncio.Event()
+
+    async def late(route: Route) -> None:
+        if read.is_set():
+            return await route.continue_()
+        reply = await route.fetch()
+        read.set()
+        await free.wait()
+        await route.fulfill(response=reply)
+
+    await page.route(pattern, late)
+    return read, free
+
+
+async def test_changes_during_the_load_are_shown(
+    server: Server, browser: Browser, clients: Callable[[str], Client]
+) -> None:
+    """The first page of messages is older than the changes, and the connection has told of them."""
+    ann = clients("ann")
+    guild, channel = await channel_of(ann)
+    path = f"/channels/{channel}/messages"
+    written = [(await ann.post(path, {"content": text})).body["id"] for text in "abcd"]
+    reader = await WebUser.open(browser, server, "ann")
+    sockets: list[WebSocket] = []
+    reader.page.on("websocket", lambda socket: sockets.append(socket))
+    read, free = await hold(reader.page, f"**{path}?limit=50")
+    await reader.page.goto(f"{server.url}/channels/{guild}/{channel}", wait_until="commit")
+    await read.wait()
+    await ann.delete(f"{path}/{written[1]}")
+    await ann.patch(f"{path}/{written[2]}", {"content": "C"})
+    await reader.connected()
+    await ann.delete(f"{path}/{written[3]}")
+    await ann.post(path, {"content": "e"})
+    free.set()
+    await expect(reader.page.locator(SENT_MESSAGES)).to_have_text(["a", "C", "e"])
+    assert len(sockets) == 1
+    assert reader.faults == []
+
+
+@pytest.mark.slow
+async def test_changes_before_the_connection_are_shown(
+    server: Server, browser: Browser, clients: Callable[[str], Client]
+) -> None:
+    """No event tells of them, and the scripts arrive after the page of messages."""
+    ann = clients("ann")
+    guild, channel = await channel_of(ann)
+    path = f"/channels/{channel}/messages"
+    written = [
+        (await ann.post(path, {"content": text})).body["id"] for text in ("one", "two", "three")
+    ]
+    reader = await WebUser.open(browser, server, "ann")
+    # The early connection fails. The client makes its own when its scripts are there.
+    await reader.page.add_init_script("""
+        let path = "/nothing";
+        window.WebSocket = class extends WebSocket {
+          constructor(url) {
+            super(url.replace("/gateway", path));
+            path = "/gateway";
+          }
+        }""")
+    _, free = await hold(reader.page, "**/assets/base-*.js")
+    async with reader.page.expect_response(lambda reply: path in reply.url) as early:
+        await reader.page.goto(f"{server.url}/channels/{guild}/{channel}", wait_until="commit")
+    assert "three" in await (await early.value).text()
+    await ann.delete(f"{path}/{written[2]}")
+    await ann.patch(f"{path}/{written[0]}", {"content": "ONE"})
+    free.set()
+    await expect(reader.page.locator(SENT_MESSAGES)).to_have_text(["ONE", "two"])
+
+
+async def test_an_old_token_leads_to_the_log_in(server: Server, browser: Browser) -> None:
+    """The server refuses the early connection and the early request."""
+    reader = await WebUser.open(browser, server, "ann")
+    await reader.page.evaluate("localStorage.setItem('hearth.token', JSON.stringify('MQ.x.y'))")
+    await reader.page.goto(f"{server.url}/channels/1/2")
+    await expect(reader.page.get_by_label("Username", exact=True)).to_be_focused()

@@ -1,0 +1,145 @@
+"""An update of the server replaces the web client, and everything typed stays."""
+
+import asyncio
+import re
+from collections.abc import Callable
+from pathlib import Path
+from shutil import copytree, ignore_patterns
+from typing import Any
+
+import pytest
+from playwright.async_api import Browser, Page, expect
+
+import hearth
+from hearth.net.rest.static import DIST
+from tests.e2e.support.browser import WebUser
+from tests.support.harness import Client, Server, poll_until
+
+RENEWED_MS = 45_000
+"""Maximum wait for the new client: the service worker first loads all of its files."""
+
+HIDE = """() => {
+  Object.defineProperty(document, "visibilityState", { value: "hidden", configurable: true });
+  document.dispatchEvent(new Event("visibilitychange"));
+}"""
+"""Hides the page. A headless browser has no other way."""
+
+
+def _release(folder: Path) -> Path:
+    """Install another release of Hearth: the scripts and styles of its client have other names."""
+    package = Path(hearth.__file__).parent
+    copytree(package, folder / "hearth", ignore=ignore_patterns("web"))
+    dist = folder / "hearth/web/dist"
+    copytree(DIST, dist, ignore=ignore_patterns("*.br", "*.gz"))
+    assets = [each for each in (dist / "assets").iterdir() if each.suffix in (".js", ".css")]
+    names = re.compile("|".join(re.escape(asset.stem) for asset in assets))
+    for each in (*assets, dist / "index.html", dist / "sw.js"):
+        text = names.sub(lambda name: f"{name[0]}.next", each.read_text())
+        if each.name == "sw.js":
+            text, count = re.subn(r"(version:.)[0-9a-f]{4}", r"\g<1>beef", text)
+            assert count == 1
+        each.write_text(text)
+    for each in assets:
+        each.rename(each.with_stem(f"{each.stem}.next"))
+    return folder
+
+
+async def _is_new(page: Page, new: bool) -> None:
+    """Wait until the page runs the client of the other release, or the first one."""
+    script = page.locator('script[src^="/assets/"]')
+    await expect(script).to_have_attribute(
+        "src", re.compile(r"\.next\.js$" if new else r"/[^.]+\.js$"), timeout=RENEWED_MS
+    )
+
+
+OFFER_LOADED = """async () => {
+  const names = performance.getEntriesByType("resource").map((one) => one.name);
+  const script = names.find((name) => name.includes("/assets/Hints-") && name.endsWith(".js"));
+  if (!script) return false;
+  await import(script);
+  return [...document.querySelectorAll("link[rel=stylesheet]")].every((link) => link.sheet);
+}"""
+"""Whether the line that offers to reload has arrived, with all of its imports and styles."""
+
+SCROLL = """async () => {
+  const timeline = document.querySelector("[data-timeline]");
+  timeline.dispatchEvent(new WheelEvent("wheel"));
+  timeline.scrollTop -= 700;
+  await new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)));
+  return document.querySelector("article").getBoundingClientRect().top;
+}"""
+"""Scroll up at once, and return the place of the first message on screen. A real wheel glides."""
+
+IS_BACK = (
+    "was => Math.abs(document.querySelector('article').getBoundingClientRect().top - was) <= 2"
+)
+"""Whether the first message is at its former place."""
+
+
+@pytest.mark.parametrize("workers", ["allow", "block"])
+@pytest.mark.slow
+async def test_an_update_keeps_everything_typed(
+    server: Server, browser: Browser, clients: Callable[[str], Client], tmp_path: Path, workers: str
+) -> None:
+    """The page offers the newer client to people who use it, and loads it by itself when hidden."""
+    release = await asyncio.to_thread(_release, tmp_path / "release")
+    bob = clients("bob")
+    guild = (await bob.get("/users/@me/guilds")).body[0]["id"]
+    general = (await bob.get(f"/guilds/{guild}")).body["system_channel_id"]
+    asked = "Which cone?" + "\nIt matters." * 60
+    await bob.post(f"/channels/{general}/messages", {"content": asked})
+    reader = await WebUser.open(browser, server, "ann", service_workers=workers)
+    page = reader.page
+    if workers == "allow":
+        await page.evaluate("navigator.serviceWorker.ready.then(() => true)")
+    await reader.go("Den")
+    await reader.say("cone 5")
+    await reader.expect_messages([asked, "cone 5"])
+    composer = page.locator("[data-composer]")
+    await composer.press("ArrowUp")
+    await page.get_by_label("Edit message").fill("cone 6")
+    question = page.get_by_role("article").filter(has_text="Which cone?")
+    # The old client loads this part soon after the first page. The new server has it no longer.
+    await poll_until(lambda: page.evaluate(OFFER_LOADED))
+    await asyncio.to_thread(server.stop)
+    await reader.say("sent while the server was away")
+    await expect(page.locator("[data-pending]")).to_have_count(1)
+    await question.press("r")
+    await composer.fill("half a thought")
+    notes: Any = {"name": "notes.txt", "mimeType": "text/plain", "buffer": b"cone 6"}
+    await page.get_by_label("Files to attach").set_input_files(files=[notes])
+
+    server.prefix = ("env", "-C", str(release))
+    await asyncio.to_thread(server.start)
+    # The offer waits for the upload.
+    await expect(page.get_by_text("Hearth was updated")).to_be_visible(timeout=RENEWED_MS)
+    await _is_new(page, False)
+    # Without a service worker, this page cannot load the emojis any more.
+    await page.get_by_role(
+        "button", name="Reload" if workers == "allow" else "Insert emoji"
+    ).click()
+    await _is_new(page, True)
+    await reader.connected()
+
+    async def everything() -> None:
+        await expect(composer).to_have_value("half a thought")
+        await expect(page.get_by_label("Description of notes.txt")).to_be_visible()
+        await expect(page.get_by_text("Replying to bob")).to_be_visible()
+        await expect(page.get_by_label("Edit message")).to_have_value("cone 6")
+        await reader.expect_messages([asked, "sent while the server was away"])
+
+    await everything()
+    place = await page.evaluate(SCROLL)
+    await expect(page.get_by_role("button", name="Jump to present")).to_be_visible()
+    await asyncio.to_thread(server.stop)
+    server.prefix = ()
+    await page.evaluate(HIDE)
+    await asyncio.to_thread(server.start)
+    await _is_new(page, False)
+    await everything()
+    await poll_until(lambda: page.evaluate(IS_BACK, place))
+    await page.get_by_label("Edit message").press("Enter")
+    await reader.expect_messages([asked, "cone 6", "sent while the server was away"])
+    # A server that stops answers with 503. Only the browser without a worker misses scripts.
+    known = re.compile("503|404|dynamically imported" if workers == "block" else "503")
+    assert [fault for fault in reader.faults if not known.search(fault)] == []

@@ -1,0 +1,125 @@
+"""Screens that explain themselves: spent operator links, counts of an import, and take-overs."""
+
+import json
+import shutil
+from pathlib import Path
+
+import pytest
+from playwright.async_api import Browser, expect
+
+from hearth.store.backups.swap import LAST_RESULT_FILE, RecoveryPlan, save_plan
+from tests.e2e.console.test_restore import Owner
+from tests.e2e.console.test_server import console, prove
+from tests.e2e.support.setup_page import visit
+from tests.integration.backups.test_console_restore import back_up
+from tests.integration.backups.test_restore_safety import entry_of_now
+from tests.integration.support.maintenance import run_task, wait_for_state
+from tests.support.harness import PASSWORD, Server
+from tests.support.samples.dce_export import (
+    CATEGORY_ID,
+    channel,
+    id_at,
+    message,
+    user,
+    write_channel,
+)
+
+pytestmark = pytest.mark.slow
+
+
+async def test_a_spent_operator_link_says_so_when_it_opens(
+    server: Server, browser: Browser
+) -> None:
+    old, new = (server.admin_call("create_claim_link")["link"] for _ in "ab")
+    page = (await visit(browser, old)).page
+    owner = Owner(page)
+    await owner.sees("This link no longer works")
+    await owner.sees("hearth admin claim")
+    await expect(page.get_by_label("Username")).to_be_hidden()
+    await page.goto(new)  # Only the part behind the "#" differs, so the page stays.
+    await page.get_by_label("Username", exact=True).fill("dan")
+    await page.get_by_label("Password", exact=True).fill(PASSWORD)
+    await owner.look("fresh-link")
+    await page.keyboard.press("Enter")
+    await page.wait_for_url(lambda url: "claim" not in url)
+
+    late = Owner((await visit(browser, new.replace("/#", "/console#"))).page)
+    await late.sees("ask an operator for a new link")
+    await late.look("spent-link")
+    await late.press("Log in")
+    await late.sees("Welcome back")
+    assert owner.inspector.faults == late.inspector.faults == []
+
+
+async def test_the_counts_of_an_import_say_whom_they_count(
+    server: Server, browser: Browser, tmp_path: Path
+) -> None:
+    said = [
+        message(id_at(0), user(1, "ida"), "Hello", mentions=[user(3, "gone")]),
+        message(id_at(1), user(2, "helper", isBot=True, discriminator="0042"), "Beep"),
+        message(id_at(2), user(4, "webhook", isBot=True), "News"),
+    ]
+    write_channel(tmp_path / "old/general.json", channel(CATEGORY_ID + 1, "general"), said)
+    page = await console(browser, server, "imports/new/dce")
+    owner = Owner(page)
+    await page.get_by_label("Choose a folder").set_input_files(tmp_path / "old")
+    await prove(page)
+    await page.get_by_role("radio", name="All members").check()
+    await owner.press("Start import")
+    await owner.sees("Import complete")
+    counted = page.locator("dl > div", has_text="Members and bots")
+    await expect(counted.locator("dd")).to_have_text("2")
+    await owner.look("counts")
+    await owner.press("Manage authors")
+    await owner.sees("0 of 3 claimed. Includes former members, bots and anyone else")
+    await owner.look("authors")
+    assert owner.inspector.faults == []
+
+
+@pytest.mark.parametrize(
+    ("doubt", "words"),
+    [
+        ("other_copy", "belongs to another copy"),
+        ("owner_missing", "names the owner is damaged or missing"),
+        ("backups_missing", "Check that the disk is mounted, then"),
+    ],
+)
+async def test_each_take_over_has_a_button_and_no_command(
+    server: Server, browser: Browser, tmp_path: Path, doubt: str, words: str
+) -> None:
+    await back_up(server, place := tmp_path / "place")
+    file = place / "backups/owner.json"
+    if doubt == "other_copy":
+        file.write_text(json.dumps(json.loads(file.read_text()) | {"marks": ["other"]}))
+        save_plan(
+            server.data / LAST_RESULT_FILE,
+            RecoveryPlan(entry=entry_of_now(), version="1", settings_lost=True),
+        )
+    elif doubt == "owner_missing":
+        file.unlink()
+    else:
+        shutil.rmtree(place)
+        place.mkdir()
+    assert [each["take_over"] for each in await run_task(server, "backup")] == [doubt]
+    assert [alert["take_over"] for alert in server.admin_call("list_alerts")["alerts"]] == [doubt]
+    page = await console(browser, server, "backups")
+    owner = Owner(page)
+    for path in ("/", "/console/backups", "/console/overview"):
+        await page.goto(server.url + path)
+        is_paused = doubt == "other_copy" and path != "/"
+        await owner.sees("Check their destination, keys and retention" if is_paused else words)
+        await expect(page.get_by_text("--take-over")).to_have_count(0)
+        if path != "/":
+            await expect(
+                page.get_by_role("button", name="Use this destination anyway")
+            ).to_be_visible()
+            await owner.look(f"{doubt}-{path.rpartition('/')[2]}")
+    await owner.press("Use this destination anyway")
+    await owner.sees("First check how long this server keeps backups")
+    await (
+        page.get_by_role("dialog").get_by_role("button", name="Use this destination anyway").click()
+    )
+    await page.get_by_role("dialog").get_by_label("Password").fill(PASSWORD)
+    await page.keyboard.press("Enter")
+    await wait_for_state(server, lambda state: not state["alerts"])
+    assert owner.inspector.faults == []

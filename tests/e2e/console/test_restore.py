@@ -1,0 +1,156 @@
+"""An owner restores a lost server and rolls an upgrade back, with a browser alone."""
+
+import asyncio
+import re
+from pathlib import Path
+
+import pytest
+from playwright.async_api import Browser, Page, expect
+
+from hearth import __version__
+from hearth.store.backups.age import generate_private_key
+from tests.e2e.accessibility.test_screens import Inspector
+from tests.e2e.console.test_server import IMAGES, TASK_MS, console, prove
+from tests.e2e.support.browser import WebUser
+from tests.integration.backups.test_console_restore import back_up
+from tests.integration.upgrades.test_rollback import good
+from tests.integration.upgrades.test_self_upgrade import MIGRATION, Machine
+from tests.support.harness import PASSWORD, Server
+
+pytestmark = pytest.mark.slow
+
+
+class Owner:
+    """Uses a page of the console, and inspects it."""
+
+    def __init__(self, page: Page) -> None:
+        self.page, self.inspector = page, Inspector()
+
+    async def look(self, name: str) -> None:
+        for width, scheme in ((390, "dark"), (1024, "light"), (1440, "light")):
+            await self.page.set_viewport_size({"width": width, "height": 1200})
+            await self.page.emulate_media(color_scheme="dark" if scheme == "dark" else "light")
+            await self.inspector.look(self.page, f"{name} {width}")
+            if IMAGES:
+                await self.page.screenshot(path=f"{IMAGES}/{name}-{width}.png")
+
+    async def press(self, name: str) -> None:
+        await self.page.get_by_role("button", name=name, exact=True).last.click()
+
+    async def sees(self, text: str) -> None:
+        await expect(self.page.get_by_text(text).first).to_be_visible(timeout=TASK_MS)
+
+    async def confirm(self, action: str) -> None:
+        dialog = self.page.get_by_role("dialog")
+        await expect(dialog.get_by_role("button", name=action)).to_be_disabled()
+        await dialog.get_by_role("switch").check()
+        await self.look(action.replace(" ", "-").lower())
+        await self.press(action)
+
+
+async def test_an_owner_restores_a_lost_server(
+    server: Server, browser: Browser, tmp_path: Path
+) -> None:
+    first = await back_up(server, tmp_path / "place")
+    (file := tmp_path / "hearth-backups.key").write_text(f"# A comment\n{first['key']}\n")
+    new = Server(tmp_path / "new", HEARTH_SERVER_WORKERS="2")
+    await asyncio.to_thread(new.start)
+    try:
+        new.create_user("newcomer", PASSWORD)
+        new.admin_call("add_operator", {"user": "newcomer"})
+        page = (await WebUser.open(browser, new, "newcomer")).page
+        owner = Owner(page)
+        await page.goto(f"{new.url}/console/certificate")
+        await owner.sees("docs/https.md")
+        await owner.look("certificate")
+        for name, path in (("friends", "/"), ("welcome", "/welcome")):
+            await page.goto(new.url + path)
+            await owner.sees("Replacing a lost server?")
+            await owner.look(name)
+        await page.get_by_role("link", name="Restore a backup").click()
+        await owner.sees("Restore its backups here.")
+        result = page.get_by_role("group", name="Latest result")
+        await owner.look("new")
+        await owner.press("Find earlier backups")
+        await page.get_by_label("Path or URL", exact=True).fill(str(tmp_path / "typo"))
+        await page.keyboard.press("Enter")
+        await prove(page)
+        await owner.sees("There are no backups in")
+        await owner.look("place")
+        await page.get_by_label("Path or URL", exact=True).fill(str(tmp_path / "place"))
+        await page.keyboard.press("Enter")
+        await expect(page.get_by_label("Private key")).to_be_focused(timeout=TASK_MS)
+        await page.get_by_label("Private key").fill(generate_private_key())
+        await owner.press("Fetch and verify")
+        await owner.sees("This key does not open")
+        await expect(page.get_by_label("Private key")).to_be_focused()
+        await owner.look("wrong-key")
+        await page.get_by_label("Choose key file").set_input_files(file)
+        await expect(page.get_by_label("Private key")).to_have_css("-webkit-text-security", "disc")
+        await owner.press("Fetch and verify")
+        await expect(page.get_by_role("dialog")).to_contain_text("is fetching and verifying")
+        await page.get_by_role("dialog").get_by_role("button", name="Cancel").click()
+        await expect(result).to_have_text(re.compile(r"^Canceled .*changed\.$"), timeout=TASK_MS)
+        assert new.admin_call("show_server")["machine"]["recovery"]["prepared"] is None
+        await owner.press("Find earlier backups")
+        await page.get_by_label("Path or URL", exact=True).fill(str(tmp_path / "place"))
+        await page.keyboard.press("Enter")
+        await page.get_by_label("Choose key file").set_input_files(file, timeout=TASK_MS)
+        await owner.press("Fetch and verify")
+        await owner.sees("Operators in the backup: ann.")
+        await expect(result).to_be_focused(timeout=TASK_MS)
+        await owner.sees("If the server restarts before that, you must fetch the backup again.")
+        await owner.look("ready")
+        await owner.press("Restore now")
+        await owner.confirm("Replace all data")
+        await owner.sees("The server is restarting")
+        await expect(page.get_by_role("button", name="Restore now")).to_be_hidden()
+        await expect(page.get_by_text("is ready to restore")).to_be_hidden()
+
+        await owner.sees("Restore complete. Log in with your username")
+        await expect(page.get_by_text("You were logged out")).to_be_hidden()
+        await owner.look("log-in")
+        await page.get_by_label("Username").fill("ann", timeout=TASK_MS)
+        await page.get_by_label("Password", exact=True).fill(PASSWORD)
+        await page.keyboard.press("Enter")
+        await owner.sees(f"The backup {first['backup']} was restored")
+        await owner.sees("One last step")
+        await expect(page.get_by_text("--take-over")).to_be_hidden()
+        await owner.look("restored")
+        await owner.press("Test your key")
+        await prove(page)
+        await page.get_by_label("Private key").fill(first["key"])
+        await page.keyboard.press("Enter")
+        await owner.sees("This key restores")
+        await expect(page.get_by_role("dialog")).to_be_hidden(timeout=TASK_MS)
+        await owner.press("Delete replaced data")
+        await page.locator("dialog").get_by_role("button", name="Delete replaced data").click()
+        await expect(page.get_by_text("The replaced data is kept")).to_be_hidden(timeout=TASK_MS)
+        await expect(result).to_have_text(re.compile(r"^The replaced data was deleted [^.]*\.$"))
+        await expect(result).to_be_focused()
+        await page.get_by_role("link", name="Operator log").click()
+        await owner.sees(f"Replace all data by the backup {first['backup']} (by account ")
+        assert owner.inspector.faults == []
+    finally:
+        assert await asyncio.to_thread(new.stop) == 0
+
+
+async def test_an_owner_rolls_an_upgrade_back(browser: Browser, tmp_path: Path) -> None:
+    (tmp_path / "machine").mkdir()
+    machine = Machine(tmp_path / "machine")
+    server = await asyncio.to_thread(machine.serve, Server(machine.data))
+    try:
+        server.create_user("ann", PASSWORD)
+        owner = Owner(await console(browser, server, "updates"))
+        file = machine.release("9.0.0", MIGRATION)
+        good(await asyncio.to_thread(machine.run, "upgrade", file))
+        await owner.sees("You can roll back to the version")
+        await owner.look("upgraded")
+        await owner.press("Roll back")
+        await owner.confirm("Roll back")
+        await prove(owner.page)
+        await owner.sees(f"The server was rolled back to version {__version__}")
+        await owner.look("rolled-back")
+        assert owner.inspector.faults == []
+    finally:
+        assert await asyncio.to_thread(server.stop) == 0

@@ -1,0 +1,211 @@
+"""Threads beside their channel, private channels, and channel, community and role settings."""
+
+import re
+from collections.abc import Callable
+
+import pytest
+from playwright.async_api import Browser, Locator, Page, expect
+
+from hearth.core.permissions import P
+from tests.e2e.accessibility.test_screens import Inspector
+from tests.e2e.support.browser import SENT_MESSAGES, WebUser
+from tests.e2e.support.crop_dialog import apply_crop
+from tests.support.harness import Client, Server
+from tests.support.samples.images import still
+
+Clients = Callable[[str], Client]
+
+DROP_FILE = """element => {
+    const dataTransfer = new DataTransfer();
+    dataTransfer.items.add(new File(["text"], "notes.txt"));
+    element.dispatchEvent(new DragEvent("drop", {dataTransfer, bubbles: true, cancelable: true}));
+}"""
+
+
+async def guild_and_channel(api: Client) -> tuple[str, str]:
+    guild = (await api.get("/users/@me/guilds")).body[0]["id"]
+    return guild, (await api.get(f"/guilds/{guild}")).body["system_channel_id"]
+
+
+def button(scope: Page | Locator, name: str) -> Locator:
+    return scope.get_by_role("button", name=name, exact=True)
+
+
+async def choose(target: Locator, item: str) -> None:
+    """Choose an item from a context menu."""
+    await target.click(button="right")
+    await target.page.get_by_role("menuitem", name=item, exact=True).click()
+
+
+async def submit(page: Page, label: str) -> None:
+    await button(page, label).click()
+    await expect(page.get_by_role("dialog")).to_have_count(0)
+
+
+async def test_a_thread_and_its_channel_are_independent(
+    server: Server, browser: Browser, clients: Clients
+) -> None:
+    ann = clients("ann")
+    _, channel = await guild_and_channel(ann)
+    thread = (await ann.post(f"/channels/{channel}/messages", {"content": "Tea?"})).body["id"]
+    await ann.post(f"/channels/{channel}/messages/{thread}/threads", {"name": "Teapot"})
+    await ann.post(f"/channels/{thread}/messages", {"content": "Green"})
+    bob = await WebUser.open(browser, server, "bob")
+    page, keys, inspector = bob.page, bob.page.keyboard, Inspector()
+    await bob.go("Den")
+    main, panel = page.get_by_role("main"), page.get_by_role("complementary", name="Teapot")
+    await main.get_by_role("link", name="Teapot").click()
+    await expect(panel.locator("[data-composer]")).to_be_focused()
+
+    sides = (main, channel, "Tea?"), (panel, thread, "Green")
+    for side, _, text in sides:
+        await choose(side.get_by_text(text, exact=True), "Reply")
+        await expect(side.locator("[data-composer]")).to_be_focused()
+        await keys.insert_text(f"Re {text}")
+    await inspector.look(page, "thread panel")
+    for side, channel_id, text in sides:
+        await side.locator("[data-composer]").press("Enter")
+        await expect(side.locator(SENT_MESSAGES).last).to_have_text(f"Re {text}")
+        sent = (await ann.get(f"/channels/{channel_id}/messages")).body[0]
+        assert sent["referenced_message"]["content"] == text
+        await keys.press("ArrowUp")
+        await expect(side.locator("[data-edit]")).to_have_value(f"Re {text}")
+    for side, channel_id, _ in sides:
+        await side.locator("[data-edit]").press("Escape")
+        await expect(side.locator("[data-composer]")).to_be_focused()
+        async with page.expect_request(re.compile(rf"/channels/{channel_id}/messages/\d+/ack")):
+            await ann.post(f"/channels/{channel_id}/messages", {"content": "News"})
+
+    await main.evaluate(DROP_FILE)
+    await expect(main.get_by_text("notes.txt", exact=True)).to_be_visible()
+    await expect(panel).not_to_contain_text("notes.txt")
+    await panel.get_by_text("News", exact=True).click()
+    await keys.type("shh")
+    await keys.press("Escape")
+    await expect(panel).to_have_count(0)
+    await expect(main.locator("[data-composer]")).to_be_focused()
+    await page.go_back()
+    await expect(panel.locator("[data-composer]")).to_have_value("shh")
+
+    # Text that was meant for a deleted thread must not end up in the channel.
+    await ann.delete(f"/channels/{thread}")
+    await expect(page.locator("[data-lost]")).to_be_visible()
+    await expect(page.locator("[data-composer]")).to_have_count(0)
+    assert bob.faults == inspector.faults == []
+
+
+@pytest.mark.slow
+async def test_a_moderator_creates_edits_and_duplicates_a_dm(
+    server: Server, browser: Browser, clients: Clients
+) -> None:
+    ann, api = clients("ann"), clients("bob")
+    guild, _ = await guild_and_channel(ann)
+    bob_id = (await api.get("/users/@me")).body["id"]
+    rights = {"name": "Mods", "permissions": str(int(P.MANAGE_CHANNELS | P.MANAGE_ROLES))}
+    mods = (await ann.post(f"/guilds/{guild}/roles", rights)).body["id"]
+    crew = (await ann.post(f"/guilds/{guild}/roles", {"name": "Crew"})).body["id"]
+    await ann.put(f"/guilds/{guild}/members/{bob_id}/roles/{mods}")
+    bob = await WebUser.open(browser, server, "bob")
+    page, inspector = bob.page, Inspector()
+    await bob.go("Den")
+    await button(page, "Den").click()
+    await page.get_by_role("menuitem", name="Create channel").click()
+    await page.get_by_role("radio", name="Voice").check()
+    await page.get_by_label("Name", exact=True).fill("Attic")
+    await page.get_by_role("switch", name="Private channel").check()
+    await page.get_by_role("checkbox", name="Crew").check()
+    await inspector.look(page, "new channel")
+    async with page.expect_response(f"**/guilds/{guild}/channels") as response:
+        await submit(page, "Create")
+    created = await (await response.value).json()
+    overwrites, view = created["permission_overwrites"], str(int(P.VIEW_CHANNEL))
+    access = {rule["id"]: (rule["allow"], rule["deny"]) for rule in overwrites}
+    assert access == {guild: ("0", view), crew: (view, "0"), bob_id: (view, "0")}
+
+    tree = page.get_by_role("navigation", name="Channels")
+    attic, cellar = (tree.get_by_role("link", name=name) for name in ("Attic", "Cellar"))
+    await choose(attic, "Edit channel")
+    await page.get_by_role("slider", name="Bitrate").fill("96000")
+    await page.get_by_label("User limit").fill("5")
+    await page.get_by_label("Video quality").select_option("2")
+    await page.get_by_role("switch", name="Age-restricted").check()
+    await inspector.look(page, "voice settings")
+    await submit(page, "Save")
+    await expect(attic).to_have_accessible_name(re.compile("private, age-restricted"))
+    await choose(attic, "Duplicate channel")
+    await page.get_by_label("Name", exact=True).fill("Cellar")
+    await submit(page, "Create")
+    copy_id = page.url.rpartition("/")[2]
+    copy = (await ann.get(f"/channels/{copy_id}")).body
+    settings = [copy[key] for key in ("bitrate", "user_limit", "video_quality_mode", "nsfw")]
+    assert (copy["name"], settings) == ("Cellar", [96000, 5, 2, True])
+    assert copy["permission_overwrites"] == overwrites
+    await choose(cellar, "Edit channel")
+    await page.get_by_role("radio", name="Permissions").check()
+    await page.get_by_role("switch", name="Private channel").uncheck()
+    await submit(page, "Save")
+    await expect(cellar).not_to_have_accessible_name(re.compile("private"))
+
+    mutes = {channel_id: {"muted": True} for channel_id in (created["id"], copy_id)}
+    await api.patch(f"/users/@me/guilds/{guild}/settings", {"channel_overrides": mutes})
+    await button(page, "Den").click()
+    await page.get_by_role("menuitemcheckbox", name="Hide muted channels").click()
+    await expect(attic).to_have_count(0)
+    await expect(cellar).to_be_visible()
+    assert bob.faults == inspector.faults == []
+
+
+@pytest.mark.slow
+async def test_roles_and_community_settings(
+    server: Server, browser: Browser, clients: Clients
+) -> None:
+    api = clients("ann")
+    guild, channel = await guild_and_channel(api)
+    await clients("bob").post(f"/channels/{channel}/messages", {"content": "Hello"})
+    for name in ("Red", "Green", "Blue"):
+        await api.post(f"/guilds/{guild}/roles", {"name": name})
+    ann = await WebUser.open(browser, server, "ann")
+    page, inspector = ann.page, Inspector()
+    await ann.go("Den")
+    await button(page, "Den").click()
+    await page.get_by_role("menuitem", name="Community settings").click()
+
+    async def upload(label: str) -> None:
+        await page.get_by_label(label).set_input_files(
+            {"name": "image.png", "mimeType": "image/png", "buffer": still()}
+        )
+        await apply_crop(page)
+
+    await upload("Change banner")
+    for label in ("Inactive channel", "Inactive timeout", "Rules channel"):
+        async with page.expect_response(f"**/guilds/{guild}"):
+            await page.get_by_label(label).select_option(index=0 if "timeout" in label else 1)
+    saved = (await api.get(f"/guilds/{guild}")).body
+    assert (saved["afk_timeout"], saved["rules_channel_id"]) == (60, channel)
+
+    await page.get_by_role("link", name="Roles").click()
+    await expect(page.get_by_role("textbox", name="Name")).to_have_value("Red")
+    rows = page.locator("[data-sort]")
+    handle = rows.filter(has_text="Red").get_by_role("button", name="reorder")
+    await handle.drag_to(rows.last)
+    await expect(rows).to_have_text(["Green", "Blue", "Red"])
+    for key in ("ArrowUp", "ArrowUp"):
+        await handle.press(key)
+    await expect(rows).to_have_text(["Red", "Green", "Blue"])
+    await expect(handle).to_be_focused()
+    await upload("Choose image")
+    await inspector.look(page, "role display")
+    await page.get_by_role("radio", name="Permissions").check()
+    await expect(page.get_by_role("switch").last).to_have_accessible_name("Administrator")
+    await page.get_by_label("Search permissions").fill("ban members")
+    await expect(page.get_by_role("switch")).to_have_count(1)
+    await page.get_by_role("radio", name="Members").check()
+    await page.get_by_role("combobox", name="Add member").fill("bob")
+    await page.keyboard.press("Enter")
+    await expect(button(page, "Remove bob")).to_be_visible()
+    await inspector.look(page, "role members")
+    await page.keyboard.press("Escape")
+    icon = page.get_by_role("article").get_by_role("img", name="Red").locator("img")
+    for image in (icon, page.locator("nav img[src*=banners]")):
+        await expect(image).not_to_have_js_property("naturalWidth", 0)
+    assert ann.faults == inspector.faults == []

@@ -1,0 +1,280 @@
+"""Messages as people read them: directions, names, files, images, and keys that act on them."""
+
+import asyncio
+from collections.abc import Callable
+from typing import Any
+
+import aiohttp
+import pytest
+from playwright.async_api import Browser, Page, Route, expect
+
+from tests.e2e.support.browser import WebUser, wait_for_history
+from tests.support.harness import Client, Server
+from tests.support.samples.images import still
+
+Clients = Callable[[str], Client]
+
+NEAR_PX = 40
+"""A pop-up starts at most this far from the element that opened it."""
+
+
+async def _place(client: Client) -> tuple[str, str]:
+    """Return the IDs of the guild and of its first channel."""
+    guild = (await client.get("/users/@me/guilds")).body[0]["id"]
+    return guild, (await client.get(f"/guilds/{guild}")).body["system_channel_id"]
+
+
+async def _post_files(client: Client, channel: str, files: dict[str, tuple[bytes, str]]) -> Any:
+    form = aiohttp.FormData(quote_fields=False)
+    for number, (name, (content, kind)) in enumerate(files.items()):
+        form.add_field(f"files[{number}]", content, filename=name, content_type=kind)
+    return (await client.call("POST", f"/channels/{channel}/messages", data=form)).body
+
+
+async def _distance(page: Page, popup: str, opener: dict[str, float]) -> float:
+    """Return the gap in pixels between a pop-up and the box of its opener; 0 if they touch."""
+    box = await page.locator(popup).bounding_box()
+    assert box is not None
+    across = max(box["x"] - opener["x"] - opener["width"], opener["x"] - box["x"] - box["width"], 0)
+    down = max(box["y"] - opener["y"] - opener["height"], opener["y"] - box["y"] - box["height"], 0)
+    return max(across, down)
+
+
+async def test_letters_after_a_click_are_typed_as_text(
+    server: Server, browser: Browser, clients: Clients
+) -> None:
+    """A moderator clicks a message and types. Letters are commands only after the arrow keys."""
+    ann = clients("ann")
+    guild, channel = await _place(ann)
+    for text in ("first", "second"):
+        await ann.post(f"/channels/{channel}/messages", {"content": text})
+    reader = await WebUser.open(browser, server, "ann", viewport={"width": 1200, "height": 800})
+    page, keys = reader.page, reader.page.keyboard
+    await page.goto(f"{server.url}/channels/{guild}/{channel}")
+    await page.get_by_text("second", exact=True).click()
+    await keys.type("please look")
+    await expect(page.locator("[data-composer]")).to_have_value("please look")
+    await expect(page.get_by_text("Replying to")).to_have_count(0)
+    # A click on a name or a reaction does not turn letters into commands, either.
+    await page.get_by_text("first", exact=True).click()
+    await keys.press("Delete")
+    await expect(page.get_by_role("dialog")).to_have_count(0)
+    pins = (await ann.get(f"/channels/{channel}/messages/pins")).body
+    assert pins["items"] == []
+    # One stop per message: Tab leaves the messages, the arrows go from one to the other and inside.
+    await page.locator("[data-composer]").fill("")
+    await ann.put(f"/channels/{channel}/messages/{await _last(ann, channel)}/reactions/🔥/@me")
+    await expect(page.get_by_role("button", name="🔥, 1 reaction")).to_be_visible()
+    await page.locator("[data-composer]").focus()
+    for _ in range(3):
+        await keys.press("Shift+Tab")
+        if await page.evaluate("document.activeElement.matches('article')"):
+            break
+    await expect(page.locator("article").first).to_be_focused()
+    await keys.press("ArrowDown")
+    await expect(page.locator("article").last).to_be_focused()
+    await keys.press("ArrowRight")
+    await expect(page.locator("article").last.locator(":focus")).to_have_count(1)
+    await keys.press("Escape")
+    await expect(page.locator("article").last).to_be_focused()
+    await keys.press("r")
+    await expect(page.get_by_text("Replying to ann")).to_be_visible()
+    assert reader.faults == []
+
+
+async def _last(client: Client, channel: str) -> str:
+    return (await client.get(f"/channels/{channel}/messages?limit=1")).body[0]["id"]
+
+
+async def test_texts_in_every_direction_are_readable(
+    server: Server, browser: Browser, clients: Clients
+) -> None:
+    """Directions, names in previews and announcements, links to Discord, and code that wraps."""
+    ann, bob = clients("ann"), clients("bob")
+    guild, channel = await _place(ann)
+    me = (await ann.get("/users/@me")).body["id"]
+    reader = await WebUser.open(browser, server, "ann", viewport={"width": 1200, "height": 800})
+    page = reader.page
+    await page.goto(f"{server.url}/channels/{guild}/{channel}")
+    await expect(page.get_by_role("heading", name="Welcome to #general")).to_be_visible()
+    path = f"/channels/{channel}/messages"
+    first = (await bob.post(path, {"content": f"<@{me}> **look** at <#{channel}>"})).body["id"]
+    # Screen readers hear names, not IDs.
+    said = page.locator("[data-announcer]")
+    await expect(said).to_contain_text("@ann look at #general")
+    await bob.post(path, {"content": "why?", "message_reference": {"message_id": first}})
+    reply = page.get_by_role("button", name="In reply to bob @ann look at #general")
+    await expect(reply).to_be_visible()
+    assert await reply.locator("button, a").count() == 0
+    for text, direction in (
+        ("שלום לכולם, מה שלומכם?", "rtl"),
+        ("هل وصلت الطلبية؟", "rtl"),
+        ("hello שלום", "ltr"),
+    ):
+        await bob.post(path, {"content": text})
+        shown = page.locator("article").last.locator("[data-text]")
+        await expect(shown).to_have_text(text)
+        await expect(shown).to_have_css("direction", direction)
+        await page.locator("[data-composer]").fill(text)
+        await expect(page.locator("[data-composer]")).to_have_css("direction", direction)
+    await page.locator("[data-composer]").fill("")
+    there = f"https://discord.com/channels/{guild}/{channel}/{first}"
+    elsewhere = "https://discord.com/channels/1/2"
+    await bob.post(path, {"content": f"{there} {elsewhere}"})
+    links = page.locator("article").last.locator("[data-text] a")
+    await expect(links.first).to_have_attribute("href", f"/channels/{guild}/{channel}/{first}")
+    await expect(links.last).to_have_attribute("href", elsewhere)
+    await links.first.click()
+    await expect(page.locator(f'[data-key="{first}"]')).to_be_in_viewport()
+    assert page.url.endswith(first)
+    assert reader.faults == []
+
+
+async def test_files_and_images(server: Server, browser: Browser, clients: Clients) -> None:
+    """Each file has a name and a download; images form a grid and open above the conversation."""
+    bob = clients("bob")
+    guild, channel = await _place(bob)
+    images = {
+        f"kiln{number}.png": (still(width=300 + 200 * number, height=300), "image/png")
+        for number in range(3)
+    }
+    await _post_files(bob, channel, images)
+    others = {
+        "holiday.avi": (b"RIFF\x10\0\0\0AVI LIST" + bytes(500), "video/x-msvideo"),
+        "memo.amr": (b"#!AMR\n" + bytes(500), "audio/amr"),
+        "Отчёт за май.pdf": (b"%PDF-1.4 " + bytes(500), "application/pdf"),
+    }
+    await _post_files(bob, channel, others)
+    ann = await WebUser.open(browser, server, "ann", viewport={"width": 1200, "height": 800})
+    page, keys = ann.page, ann.page.keyboard
+    await page.goto(f"{server.url}/channels/{guild}/{channel}")
+    for name in others:
+        link = page.get_by_role("link", name=f"Download {name}")
+        await expect(link).to_have_attribute("download", name)
+    await expect(page.locator("video, audio")).to_have_count(0)
+    # Three images stand beside each other.
+    grid = page.get_by_role("link", name="Open kiln")
+    await expect(grid).to_have_count(3)
+    tops = [(await each.bounding_box() or {})["y"] for each in await grid.all()]
+    assert max(tops) - min(tops) < 1
+    address = page.url
+    await grid.nth(1).click()
+    viewer = page.get_by_role("dialog", name="Images")
+    await expect(viewer.get_by_role("img", name="kiln1.png")).to_be_visible()
+    await keys.press("ArrowRight")
+    await expect(viewer.get_by_role("img", name="kiln2.png")).to_be_visible()
+    await expect(viewer.get_by_text("3 of 3")).to_be_visible()
+    await expect(viewer.get_by_role("button", name="Next image")).to_have_count(0)
+    width = "image => image.getBoundingClientRect().width"
+    before = await viewer.locator("img").evaluate(width)
+    await keys.press("+")
+    assert await viewer.locator("img").evaluate(width) > before * 1.5
+    await keys.press("-")
+    await expect(viewer.get_by_role("link", name="Save image")).to_have_attribute(
+        "download", "kiln2.png"
+    )
+    # Back and Escape close it, and leave the conversation where it is.
+    await page.go_back()
+    await expect(viewer).to_have_count(0)
+    assert page.url == address
+    await grid.first.click()
+    await expect(viewer).to_be_visible()
+    await keys.press("Escape")
+    await expect(viewer).to_have_count(0)
+    assert page.url == address
+    await wait_for_history(page)
+    await page.go_back()
+    await expect(page.get_by_role("heading", name="Friends")).to_be_visible()
+    assert ann.faults == []
+
+
+async def test_copying_without_the_clipboard_api(
+    server: Server, browser: Browser, clients: Clients
+) -> None:
+    """Pages on http:// have no navigator.clipboard. The menu copies all the same."""
+    bob = clients("bob")
+    guild, channel = await _place(bob)
+    path = f"/channels/{channel}/messages"
+    said = (await bob.post(path, {"content": "copy me"})).body["id"]
+    gone = "Object.defineProperty(navigator, 'clipboard', { value: undefined })"
+    ann = await WebUser.open(browser, server, "ann", gone)
+    page = ann.page
+    await page.goto(f"{server.url}/channels/{guild}/{channel}")
+    await page.get_by_text("copy me").click(button="right")
+    # The menu stays as it is when its message changes.
+    await expect(page.get_by_role("menuitem").first).to_be_focused()
+    await bob.patch(f"{path}/{said}", {"content": "copy me now"})
+    await expect(page.get_by_text("copy me now")).to_be_visible()
+    await expect(page.get_by_role("menuitem").first).to_be_focused()
+    await page.get_by_role("menuitem", name="Copy text").click()
+    await expect(page.get_by_text("Copied.")).to_be_visible()
+    await page.locator("[data-composer]").focus()
+    await page.keyboard.press("ControlOrMeta+v")
+    await expect(page.locator("[data-composer]")).to_have_value("copy me now")
+    assert ann.faults == []
+
+
+async def test_saving_an_edit_does_not_move_the_focus(
+    server: Server, browser: Browser, clients: Clients
+) -> None:
+    """A person goes on while the server saves, and keeps the focus when it answers."""
+    client = clients("ann")
+    guild, channel = await _place(client)
+    for text in ("first", "secnod"):
+        await client.post(f"/channels/{channel}/messages", {"content": text})
+    ann = await WebUser.open(browser, server, "ann")
+    page, keys = ann.page, ann.page.keyboard
+    await page.goto(f"{server.url}/channels/{guild}/{channel}")
+    await ann.expect_messages(["first", "secnod"])
+    answer = asyncio.Event()
+
+    async def late(route: Route) -> None:
+        await answer.wait()
+        await route.continue_()
+
+    await page.route(f"**/messages/{await _last(client, channel)}", late)
+    await page.locator("[data-composer]").press("ArrowUp")
+    editor = page.get_by_label("Edit message")
+    await editor.fill("second")
+    await keys.press("Enter")
+    await page.locator("article").first.focus()
+    answer.set()
+    await expect(editor).to_have_count(0)
+    await expect(page.locator("article").first).to_be_focused()
+    # Without a detour, the next letters go to the composer.
+    await page.locator("[data-composer]").press("ArrowUp")
+    await editor.fill("third")
+    await keys.press("Enter")
+    await expect(page.locator("[data-composer]")).to_be_focused()
+    assert ann.faults == []
+
+
+@pytest.mark.slow
+async def test_pickers_open_beside_their_button(
+    server: Server, browser: Browser, clients: Clients
+) -> None:
+    """The emoji picker opens beside its button: in toolbars, below messages, in the composer."""
+    bob = clients("bob")
+    guild, channel = await _place(bob)
+    for number in range(12):
+        await bob.post(f"/channels/{channel}/messages", {"content": f"line {number}"})
+    await bob.put(f"/channels/{channel}/messages/{await _last(bob, channel)}/reactions/🔥/@me")
+    ann = await WebUser.open(browser, server, "ann", viewport={"width": 1200, "height": 800})
+    page = ann.page
+    await page.goto(f"{server.url}/channels/{guild}/{channel}")
+    await expect(page.get_by_role("button", name="🔥, 1 reaction")).to_be_visible()
+    row = page.locator("article").nth(5)
+    await row.hover()
+    for button in (
+        row.get_by_role("button", name="Add reaction"),
+        page.locator("article").last.get_by_role("button", name="Add reaction").first,
+        page.get_by_role("button", name="Emoji", exact=True),
+    ):
+        opener: Any = await button.bounding_box()
+        await button.click()
+        picker = page.get_by_role("dialog", name="Emoji")
+        await expect(picker).to_be_visible()
+        assert await _distance(page, "[role=dialog][aria-label=Emoji]", opener) < NEAR_PX
+        await page.keyboard.press("Escape")
+        await expect(picker).to_have_count(0)
+    assert ann.faults == []

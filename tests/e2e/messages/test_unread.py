@@ -1,0 +1,132 @@
+"""Marking as unread, the inbox, and saved messages with reminders."""
+
+from collections.abc import Callable
+from datetime import UTC, datetime, timedelta
+
+from playwright.async_api import Browser, expect
+
+from tests.e2e.support.browser import WebUser
+from tests.support.harness import Client, Server
+
+
+async def _channels(
+    ann: Client, bob: Client, names: list[str], said: list[str]
+) -> tuple[str, dict[str, list[str]]]:
+    """Create channels in which Bob writes; return the guild, and the messages by channel."""
+    guild = (await ann.get("/users/@me/guilds")).body[0]["id"]
+    found: dict[str, list[str]] = {}
+    for name in names:
+        channel = (await ann.post(f"/guilds/{guild}/channels", {"name": name})).body["id"]
+        sent = [await bob.post(f"/channels/{channel}/messages", {"content": text}) for text in said]
+        found[channel] = [each.body["id"] for each in sent]
+    return guild, found
+
+
+async def test_messages_are_marked_as_unread(
+    server: Server, browser: Browser, clients: Callable[[str], Client]
+) -> None:
+    """The other sessions of the person follow at once."""
+    guild, found = await _channels(
+        clients("ann"), clients("bob"), ["kiln"], ["one", "two", "three"]
+    )
+    ((channel, _),) = found.items()
+    this_tab = await WebUser.open(browser, server, "ann")
+    there = await WebUser.open(browser, server, "ann")
+    page = this_tab.page
+    unread = there.page.get_by_role("link", name="kiln, unread")
+    await there.go("Den")
+    await there.page.get_by_role("link", name="general", exact=True).click()
+    await expect(there.page.get_by_role("heading", name="Welcome to #general")).to_be_visible()
+    await clients("bob").post(f"/channels/{channel}/messages", {"content": "four"})
+    await expect(unread).to_be_visible()
+    await page.goto(f"{server.url}/channels/{guild}/{channel}")
+    # Everything new is in view, so the channel is read.
+    await expect(unread).to_have_count(0)
+    await page.get_by_text("two", exact=True).click(button="right")
+    await page.get_by_role("menuitem", name="Mark unread").click()
+    await expect(unread).to_be_visible()
+    row = page.locator("[data-key]").filter(has_text="two")
+    await expect(row.get_by_text("New", exact=True)).to_be_visible()
+    # The channel stays unread while it is on screen, until Escape marks it as read.
+    await expect(page.get_by_role("link", name="kiln, unread")).to_be_visible()
+    await page.keyboard.press("Escape")
+    await expect(unread).to_have_count(0)
+    # The key does the same as the menu.
+    await page.keyboard.press("F6")
+    await page.locator("article").filter(has_text="three").focus()
+    await page.keyboard.press("u")
+    await expect(unread).to_be_visible()
+    assert this_tab.faults == there.faults == []
+
+
+async def test_one_key_goes_through_the_unread_channels(
+    server: Server, browser: Browser, clients: Callable[[str], Client]
+) -> None:
+    texts = [f"line {number}" for number in range(5)]
+    names = ["clay", "glaze", "kiln"]
+    guild, found = await _channels(clients("ann"), clients("bob"), names, texts)
+    muted = {"channel_overrides": {[*found][1]: {"muted": True}}}
+    await clients("ann").patch(f"/users/@me/guilds/{guild}/settings", muted)
+    ann = await WebUser.open(browser, server, "ann")
+    page = ann.page
+    await page.get_by_role("button", name="Inbox").click()
+    inbox = page.get_by_role("complementary", name="Inbox")
+    await inbox.get_by_role("radio", name="Unread").click()
+    cards = inbox.get_by_role("article")
+    # The latest comes first, and muted channels stay out.
+    await expect(cards).to_have_count(2)
+    await expect(cards.first).to_contain_text("#kiln · Den")
+    await expect(cards.first).to_contain_text("5 new messages")
+    await expect(cards.first).to_contain_text("bob line 4")
+    await expect(cards.first).not_to_contain_text("line 1")
+    await page.keyboard.press("d")
+    await expect(cards).to_have_count(1)
+    await expect(cards.first).to_be_focused()
+    await expect(cards.first).to_contain_text("#clay · Den")
+    await page.keyboard.press("d")
+    await expect(inbox.get_by_text("You're all caught up.")).to_be_visible()
+    assert ann.faults == []
+
+
+async def test_saved_messages_and_reminders(
+    server: Server, browser: Browser, clients: Callable[[str], Client]
+) -> None:
+    said = ["fire the kiln", "buy clay"]
+    guild, found = await _channels(clients("ann"), clients("bob"), ["kiln"], said)
+    ((channel, (fire, clay)),) = found.items()
+    ann = await WebUser.open(browser, server, "ann")
+    page = ann.page
+    await page.goto(f"{server.url}/channels/{guild}/{channel}")
+    await page.get_by_text("buy clay").click(button="right")
+    await page.get_by_role("menuitem", name="Save").click()
+    await expect(page.get_by_text("Saved. Find it in your inbox.")).to_be_visible()
+    await page.get_by_text("fire the kiln").click(button="right")
+    await page.get_by_role("menuitem", name="Remind me…").click()
+    await page.get_by_role("dialog", name="Remind me").get_by_text("In 1 hour").click()
+    await expect(page.get_by_text("Reminder set for")).to_be_visible()
+    await page.get_by_role("button", name="Inbox").click()
+    inbox = page.get_by_role("complementary", name="Inbox")
+    await inbox.get_by_role("radio", name="Saved").click()
+    cards = inbox.get_by_role("article")
+    await expect(cards).to_have_count(2)
+    await expect(cards.first).to_contain_text("Reminder: ")
+    # A deleted message leaves a sentence, and no text.
+    await clients("bob").delete(f"/channels/{channel}/messages/{clay}")
+    await expect(cards.last).to_contain_text("This message was deleted")
+    await cards.last.get_by_role("button", name="Remove").click()
+    await expect(cards).to_have_count(1)
+    # A reminder that comes due while the server is down comes after its start. A slow server needs
+    # more time to stop.
+    for seconds in (1, 5, 25):
+        due = datetime.now(UTC) + timedelta(seconds=seconds)
+        path = f"/users/@me/saved-messages/{channel}/{fire}"
+        await clients("ann").put(path, {"due_at": due.isoformat()})
+        assert server.stop() == 0
+        stopped = datetime.now(UTC)
+        server.start()
+        if stopped < due:
+            break
+    await ann.connected()
+    await expect(page.get_by_text("Reminder: fire the kiln").last).to_be_visible()
+    await expect(cards.first).to_contain_text("Reminded: ")
+    assert ann.faults == []

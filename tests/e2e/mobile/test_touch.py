@@ -1,0 +1,181 @@
+"""Touch in the web client: long presses open menus, and swipes move panes."""
+
+import asyncio
+import time
+from collections.abc import Callable
+from typing import Any
+
+import aiohttp
+from playwright.async_api import Browser, Locator, expect
+
+from tests.e2e.support.browser import WebUser, wait_for_history
+from tests.support.harness import Client, Server
+from tests.support.samples.images import still
+
+LONGER_MS = 1000
+"""Longer than a long press."""
+
+
+class Finger:
+    """One finger on the screen."""
+
+    def __init__(self, devtools: Any) -> None:
+        self._devtools = devtools
+
+    async def _tell(self, kind: str, *at: float, time_s: float | None = None) -> None:
+        points = [{"x": at[0], "y": at[1]}] if at else []
+        event = {"type": kind, "touchPoints": points, "timestamp": time_s or time.time()}
+        await self._devtools.send("Input.dispatchTouchEvent", event)
+
+    async def down(self, on: Locator) -> None:
+        """Touch the middle of an element."""
+        await self._tell("touchStart", *await _middle(on))
+
+    async def up(self) -> None:
+        """Lift the finger."""
+        await self._tell("touchEnd")
+
+    async def swipe(self, on: Locator) -> None:
+        """Swipe down without a pause at the start."""
+        x, y = await _middle(on)
+        moves = [self._tell("touchMove", x, y + 12 * step) for step in range(1, 9)]
+        await asyncio.gather(self._tell("touchStart", x, y), *moves)
+
+    async def sideways(self, x: int, y: int, by: int) -> None:
+        """Swipe from a point to the right, or to the left if `by` is negative.
+
+        The swipe takes 60 ms for the page, also on a slow machine.
+        """
+        now = time.time()
+        await asyncio.gather(
+            self._tell("touchStart", x, y, time_s=now),
+            *(
+                self._tell("touchMove", x + by * step / 5, y, time_s=now + step / 100)
+                for step in range(1, 6)
+            ),
+            self._tell("touchEnd", time_s=now + 0.06),
+        )
+
+    async def tap(self, on: Locator) -> None:
+        """Tap an element."""
+        at = await _middle(on)
+        await asyncio.gather(self._tell("touchStart", *at), self.up())
+
+
+async def _middle(of: Locator) -> tuple[float, float]:
+    box = await of.bounding_box()
+    assert box is not None
+    return box["x"] + min(box["width"] / 2, 40), box["y"] + box["height"] / 2
+
+
+async def test_a_long_press_opens_the_menu(
+    server: Server, browser: Browser, clients: Callable[[str], Client]
+) -> None:
+    ann = await WebUser.open(
+        browser, server, "ann", viewport={"width": 390, "height": 844}, has_touch=True,
+        is_mobile=True, reduced_motion="reduce",
+    )  # fmt: skip
+    page = ann.page
+    client = clients("ann")
+    guild = (await client.get("/users/@me/guilds")).body[0]["id"]
+    channel = (await client.get(f"/guilds/{guild}")).body["system_channel_id"]
+    said = [f"line {number}" for number in range(30)]
+    for text in said:
+        await client.post(f"/channels/{channel}/messages", {"content": text})
+    await page.goto(f"{server.url}/channels/{guild}")
+    await ann.expect_messages(said)
+    finger = Finger(await page.context.new_cdp_session(page))
+    menu = page.get_by_role("menu", name="Message")
+    line = page.get_by_text("line 25", exact=True)
+    # Swipes and taps open no menu, even if the finger stays after the swipe.
+    longer = f"new Promise(done => setTimeout(done, {LONGER_MS}))"
+    await finger.swipe(line)
+    await page.evaluate(longer)
+    await finger.up()
+    await expect(page.locator("[data-timeline]")).not_to_have_js_property("scrollTop", 0)
+    await finger.tap(line)
+    await page.evaluate(longer)
+    await expect(menu).to_have_count(0)
+    # A long press opens the menu before the finger is lifted. Lifting it clicks nothing.
+    await finger.down(line)
+    await expect(menu.get_by_role("menuitem", name="Edit")).to_be_visible()
+    await finger.up()
+    assert await page.evaluate("getSelection().toString()") == ""
+    await menu.get_by_role("menuitem", name="Reply").tap()
+    await expect(page.get_by_text("Replying to ann")).to_be_visible()
+    # A name has the menu of its user, and a tap opens the profile.
+    menu = page.get_by_role("menu", name="ann")
+    await page.evaluate("document.querySelector('[data-timeline]').scrollTop = 0")
+    name = page.get_by_role("button", name="ann", exact=True).first
+    await finger.down(name)
+    await expect(menu).to_be_visible()
+    await finger.up()
+    await expect(page.get_by_role("dialog")).to_have_count(0)
+    await page.go_back()
+    await expect(menu).to_have_count(0)
+    # Escape closes it too. Lifting the finger takes the focus out of the menu.
+    await finger.down(name)
+    await expect(menu).to_be_visible()
+    await finger.up()
+    await page.keyboard.press("Escape")
+    await expect(menu).to_have_count(0)
+    # Fingers reach a name in the space above it too.
+    box = await name.bounding_box()
+    assert box is not None
+    await page.touchscreen.tap(box["x"] + 10, box["y"] - 14)
+    await expect(page.get_by_role("dialog", name="ann's profile")).to_be_visible()
+    await page.keyboard.press("Escape")
+    # Wide images fit the screen.
+    form = aiohttp.FormData()
+    wide = still(width=900, height=400)
+    form.add_field("files[0]", wide, filename="wide.png", content_type="image/png")
+    await client.call("POST", f"/channels/{channel}/messages", data=form)
+    await expect(page.get_by_role("img", name="wide.png")).to_be_visible()
+    timeline = page.locator("[data-timeline]")
+    assert await timeline.evaluate("log => log.scrollWidth - log.clientWidth") == 0
+    assert ann.faults == []
+
+
+async def test_back_and_swipes_move_panes(server: Server, browser: Browser) -> None:
+    """Back closes what lies over the messages, and the page below stays; then it goes back."""
+    ann = await WebUser.open(
+        browser, server, "ann", viewport={"width": 390, "height": 844}, has_touch=True,
+        is_mobile=True, reduced_motion="reduce",
+    )  # fmt: skip
+    page = ann.page
+    menu = page.get_by_role("button", name="Channels and communities")
+    tree = page.get_by_role("navigation", name="Channels")
+    await menu.tap()
+    await page.get_by_role("link", name="Den").tap()
+    await tree.get_by_role("link", name="general", exact=True).tap()
+    await expect(tree).to_be_hidden()
+    await wait_for_history(page)
+    there = page.url
+    finger = Finger(await page.context.new_cdp_session(page))
+    members = page.get_by_role("complementary", name="Members")
+    await finger.sideways(60, 400, 200)
+    await expect(tree).to_be_visible()
+    await wait_for_history(page)
+    await page.go_back()
+    await expect(tree).to_be_hidden()
+    assert page.url == there
+    await finger.sideways(300, 400, -200)
+    await expect(members).to_be_visible()
+    await finger.sideways(120, 400, 200)
+    await expect(members).to_be_hidden()
+    await page.get_by_role("button", name="Inbox").tap()
+    inbox = page.get_by_role("complementary", name="Inbox")
+    await expect(inbox).to_be_visible()
+    await wait_for_history(page)
+    await page.go_back()
+    await expect(inbox).to_be_hidden()
+    await finger.sideways(60, 400, 200)
+    await page.get_by_role("button", name="Add a community").tap()
+    dialog = page.get_by_role("dialog", name="Add a community")
+    await expect(dialog).to_be_visible()
+    await wait_for_history(page)
+    await page.go_back()
+    await expect(dialog).to_have_count(0)
+    assert page.url == there
+    await expect(page.get_by_role("heading", name="general", exact=True)).to_be_visible()
+    assert ann.faults == []

@@ -1,0 +1,108 @@
+"""The first three minutes in a browser: from the printed link to people who talk over HTTPS."""
+
+import re
+import socket
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+import pytest
+from PIL import Image
+from playwright.async_api import Browser, Error, expect
+
+from hearth.net.rest.static import DIST
+from tests.e2e.support.setup_page import browser_with_ca, create_community, set_up_and_chat, visit
+from tests.support.services import pebble as pebbles
+from tests.support.setup_server import SetupServer
+
+PROGRAM = Path("/proc/self/comm").read_text().strip()
+
+pytestmark = pytest.mark.skipif(
+    not (DIST / "index.html").exists(), reason="the web client is not built: make setup"
+)
+
+
+@contextmanager
+def started(server: SetupServer) -> Iterator[SetupServer]:
+    try:
+        yield server.start()
+    finally:
+        assert server.stop() == 0
+    assert "Traceback" not in server.log.read_text()
+
+
+@pytest.mark.slow
+async def test_two_users_talk_at_a_domain(browser: Browser, tmp_path: Path) -> None:
+    with (
+        pebbles.run_pebble(tmp_path / "pebble") as pebble,
+        started(SetupServer(tmp_path / "data", pebble)) as server,
+    ):
+        async with browser_with_ca(browser, pebble.root, tmp_path / "home") as device:
+            owner, guest = await set_up_and_chat(device, server.link)
+            for name in ("photos", "plans", "Living room"):
+                await expect(guest.page.get_by_text(name, exact=True)).to_be_visible()
+            assert owner.faults + guest.faults == []
+
+
+async def test_a_taken_port_leads_to_the_config_for_a_proxy(
+    browser: Browser, tmp_path: Path
+) -> None:
+    with (
+        started(SetupServer(tmp_path / "data")) as server,
+        socket.create_server(("127.0.0.1", server.https_port)),
+    ):
+        page = (await visit(browser, server.link[:-1])).page
+        await expect(page.get_by_role("heading", name="This link no longer works")).to_be_visible()
+        await page.goto(server.link)
+        await expect(page.get_by_role("note")).to_contain_text(f"{PROGRAM} is using port")
+        await expect(page.get_by_role("radio", name="Behind a proxy")).to_be_checked()
+        await page.get_by_role("button", name="Show configuration").click()
+        await expect(page.get_by_text("Enter a domain such as")).to_be_visible()
+        await page.get_by_role("textbox", name="Domain").fill("chat.example.org")
+        await page.keyboard.press("Enter")
+        await expect(page.locator("pre")).to_contain_text("server_name chat.example.org;")
+        await expect(page.get_by_role("note")).to_contain_text("set [voice] addresses")
+        await page.get_by_role("radio", name="Caddy").check()
+        await expect(page.locator("pre")).to_contain_text(f"reverse_proxy 127.0.0.1:{server.port}")
+
+
+@pytest.mark.slow
+async def test_devices_on_the_local_network_learn_to_trust_the_server(
+    browser: Browser, tmp_path: Path
+) -> None:
+    with started(SetupServer(tmp_path / "data", host="127.0.0.2")) as server:
+        page = (await visit(browser, server.link)).page
+        await page.get_by_role("radio", name="A home network").check()
+        await page.get_by_role("button", name="Create certificate").click()
+        await page.get_by_role("button", name="Continue at 127.0.0.2").click()
+        async with page.expect_download() as coming:
+            await page.get_by_role("link", name="Download the certificate").click()
+        await (await coming.value).save_as(tmp_path / "hearth.crt")
+        help_page = page.url
+        with pytest.raises(Error, match="ERR_CERT_AUTHORITY_INVALID"):
+            await page.goto(f"https://127.0.0.2:{server.https_port}")
+        async with browser_with_ca(browser, tmp_path / "hearth.crt", tmp_path / "home") as device:
+            owner = await visit(device, help_page)
+            await expect(owner.page.get_by_text("Step 1 of 3")).to_be_visible()
+            await owner.page.get_by_role("button", name="Continue securely").click()
+            await expect(owner.page.get_by_role("heading")).to_have_text("Create your account")
+            await expect(owner.page.get_by_text("Step 1 of 3")).to_be_visible()
+            await owner.log_in("olga")
+            Image.new("RGB", (64, 64), "teal").save(tmp_path / "icon.png")
+            first = await create_community(
+                owner, "Family", tmp_path / "icon.png", server.https_port
+            )
+            await owner.page.get_by_role("button", name="Family").first.click()
+            await owner.page.get_by_role("menuitem", name="Invite people").click()
+            later = owner.page.get_by_role("dialog").get_by_role("textbox", name="Link")
+            through = re.compile(f"^http://127.0.0.2:{server.http_port}/trust#invite=.")
+            assert through.match(first)
+            await expect(later).to_have_value(through)
+            guest = await visit(device, await later.input_value())
+            await expect(guest.page.get_by_role("heading")).to_have_text("You're invited")
+            await guest.page.get_by_role("button", name="Continue securely").click()
+            await expect(guest.page.locator("img[src*='/icons/']")).to_be_visible()
+            await guest.log_in("gus")
+            await guest.connected()
+            assert guest.page.url.startswith("https://127.0.0.2:")
+            assert owner.faults + guest.faults == []

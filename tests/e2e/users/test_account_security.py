@@ -1,0 +1,173 @@
+"""Passkeys, single sign-on, the second factor, the export and the deletion, as people use them."""
+
+import json
+import re
+import time
+from base64 import b32decode
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from shutil import copytree
+from zipfile import ZipFile
+
+import pytest
+from playwright.async_api import Browser, Page, expect
+
+from hearth.core.users.auth.totp import PERIOD_S, code_at
+from tests.e2e.support.browser import WebUser
+from tests.support.harness import PASSWORD, Client, Server
+from tests.support.services.oidc import provider
+
+
+@pytest.fixture
+def server(tmp_path: Path, seeded_data: Path) -> Iterator[Server]:
+    """A server with ann and bob in a guild, and a provider."""
+    with provider() as club:
+        running = Server(
+            Path(copytree(seeded_data, tmp_path / "data")), **club.settings(name="Club")
+        )
+        yield running.start()
+        assert running.stop() == 0
+    assert "Traceback" not in running.log.read_text()
+
+
+async def give_authenticator(page: Page) -> None:
+    """Give a page a device that keeps passkeys and recognises its owner."""
+    session = await page.context.new_cdp_session(page)
+    await session.send("WebAuthn.enable")
+    has = dict.fromkeys(("hasResidentKey", "hasUserVerification", "isUserVerified"), True)
+    options = {"protocol": "ctap2", "transport": "internal", **has}
+    await session.send("WebAuthn.addVirtualAuthenticator", {"options": options})
+
+
+async def press(page: Page, name: str) -> None:
+    """Press a button, in the dialog if one is open."""
+    dialog = page.get_by_role("dialog")
+    place = dialog if await dialog.count() else page
+    await place.get_by_role("button", name=name, exact=True).click()
+
+
+def faults_of(person: WebUser) -> list[str]:
+    """Return errors, except those of the provider's page and of requests after a log-out."""
+    known = "Content Security Policy", "status of 401"
+    return [fault for fault in person.faults if not any(text in fault for text in known)]
+
+
+async def log_in_at_the_club(page: Page, subject: str) -> None:
+    await page.get_by_placeholder("sub").fill(subject)
+    await page.get_by_role("button", name="Authorize").click()
+
+
+async def test_a_passkey_logs_in_and_confirms(browser: Browser, server: Server) -> None:
+    ann = await WebUser.open(browser, server, "ann", host="localhost")
+    page, url = ann.page, f"http://localhost:{server.port}"
+    await give_authenticator(page)
+    await page.goto(f"{url}/settings/security")
+    await press(page, "Add a passkey")
+    dialog = page.get_by_role("dialog")
+    await dialog.get_by_label("Name").fill("Laptop")
+    await dialog.get_by_label("Current password").fill(PASSWORD)
+    await press(page, "Create passkey")
+    await expect(dialog).to_have_count(0)
+    await press(page, "Rename Laptop")
+    await dialog.get_by_label("Name", exact=True).fill("<b>Old</b>")
+    await press(page, "Save")
+    await expect(dialog).to_have_count(0)
+    await press(page, "Log out")
+    await press(page, "Use a passkey")
+    await ann.connected()
+
+    await page.goto(f"{url}/settings/security")
+    await press(page, "Delete <b>Old</b>")
+    await press(page, "Confirm with a passkey")
+    await press(page, "Delete passkey")
+    await expect(page.get_by_text("<b>Old</b>")).to_have_count(0)
+
+    # An owner gives the community away, and can then delete the account.
+    await page.get_by_role("link", name="Account").click()
+    await expect(page.get_by_role("button", name="Delete account")).to_be_disabled()
+    guild = server.admin_call("find_guild", {"guild": "Den"})["id"]
+    await page.goto(f"{url}/settings/guild/{guild}")
+    await page.get_by_role("link", name="Transfer ownership").click()
+    await page.get_by_label("New owner").fill("bob")
+    await page.get_by_role("option", name="bob").click()
+    await dialog.get_by_role("textbox").fill("Den")
+    await press(page, "Transfer")
+    await expect(page.get_by_label("New owner")).to_have_count(0)
+    assert faults_of(ann) == []
+
+
+@pytest.mark.slow
+async def test_a_user_without_a_password_comes_and_goes(
+    browser: Browser, server: Server, clients: Callable[[str], Client]
+) -> None:
+    guild = server.admin_call("find_guild", {"guild": "Den"})["id"]
+    bob = clients("bob")
+    channel = (await bob.get(f"/guilds/{guild}")).body["system_channel_id"]
+    invite = (await bob.post(f"/channels/{channel}/invites", {})).body["code"]
+    dan = WebUser(await (await browser.new_context(service_workers="block")).new_page())
+    page = dan.page
+    await page.goto(f"{server.url}/invite/{invite}")
+    await press(page, "Continue with Club")
+    await log_in_at_the_club(page, "d-1")
+    await page.get_by_label("Username").fill("dan")
+    await press(page, "Create account and join")
+    await expect(page).to_have_url(re.compile(f"/channels/{guild}/"))
+
+    await page.goto(f"{server.url}/settings/security")
+    await press(page, "Set up")
+    await expect(page.get_by_role("img", name="QR code")).to_be_visible()
+    key = await page.locator("code").inner_text()
+    await page.get_by_role("button", name="Confirm with Club").last.click()
+    await log_in_at_the_club(page, "d-1")
+    await expect(page.locator("code")).to_have_text(key)
+    code = code_at(b32decode(key.replace(" ", "")), int(time.time()) // PERIOD_S)
+    await page.get_by_label("6-digit code").fill(code)
+    await press(page, "Turn on")
+    recovery = await page.locator("li code").first.inner_text()
+
+    await press(page, "Log out")
+    await press(page, "Continue with Club")
+    await log_in_at_the_club(page, "d-1")
+    await page.get_by_label("Code", exact=True).fill(recovery)
+    await press(page, "Continue")
+    await dan.connected()
+
+    await page.goto(f"{server.url}/settings/account")
+    await press(page, "Request export")
+    async with page.expect_download() as saved:
+        await press(page, "Download")
+    with ZipFile(await (await saved.value).path()) as export:
+        (identity,) = json.loads(export.read("account.json"))["ways_in"]["identities"]
+    assert identity["subject"] == "d-1"
+    await press(page, "Delete account")
+    await page.get_by_role("dialog").get_by_label("dan").fill("dan")
+    await press(page, "Confirm with Club")
+    await log_in_at_the_club(page, "d-1")
+    await page.get_by_role("button", name="Delete permanently").click()
+    await expect(page.get_by_role("heading", name="Welcome back")).to_be_visible()
+    await press(page, "Continue with Club")
+    await log_in_at_the_club(page, "d-1")
+    await expect(page.get_by_role("heading", name="No account here yet")).to_be_visible()
+    assert faults_of(dan) == []
+
+
+@pytest.mark.slow
+async def test_an_account_is_linked_and_unlinked(browser: Browser, server: Server) -> None:
+    page = (await WebUser.open(browser, server, "bob")).page
+    await page.goto(f"{server.url}/login/sso/club?code=a&state=b")
+    await expect(page.get_by_text("was started in another browser")).to_be_visible()
+    await page.goto(f"{server.url}/settings/security")
+    for agreed in (False, True):
+        await press(page, "Link")
+        await page.get_by_role("dialog").get_by_label("Current password").fill(PASSWORD)
+        await press(page, "Continue")
+        if agreed:
+            await log_in_at_the_club(page, "b-1")
+        else:
+            await page.get_by_role("button", name="Deny").click()
+            await expect(page.get_by_text("was canceled or denied")).to_be_visible()
+            await press(page, "Back")
+    await press(page, "Unlink")
+    await page.get_by_role("dialog").get_by_label("Current password").fill(PASSWORD)
+    await press(page, "Unlink")
+    await expect(page.get_by_text("Not linked")).to_be_visible()

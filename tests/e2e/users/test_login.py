@@ -1,0 +1,152 @@
+"""The way in: log in, create an account, and claim, invite and reset links."""
+
+import asyncio
+from collections.abc import Callable
+
+from playwright.async_api import Browser, Request, expect
+
+from tests.e2e.support.browser import WebUser
+from tests.support.harness import Client, Server
+
+Clients = Callable[[str], Client]
+
+
+async def an_invite(ann: Client) -> str:
+    """Return the code of a new invite to ann's community."""
+    guild = (await ann.get("/users/@me/guilds")).body[0]["id"]
+    channel = (await ann.get(f"/guilds/{guild}")).body["system_channel_id"]
+    return (await ann.post(f"/channels/{channel}/invites", {})).body["code"]
+
+
+async def visitor(browser: Browser) -> WebUser:
+    """Return a person with a new browser profile."""
+    return WebUser(await (await browser.new_context()).new_page())
+
+
+async def test_a_wrong_password_shows_one_message(server: Server, browser: Browser) -> None:
+    reader = await visitor(browser)
+    page = reader.page
+    await page.goto(server.url)
+    await reader.log_in("ann", "not the password")
+    await expect(page.get_by_text("Wrong username or password.")).to_have_count(1)
+    await expect(page.get_by_label("Password")).to_have_attribute("aria-invalid", "true")
+    # This server needs an invite, so the page offers no form that it would refuse.
+    await expect(page.get_by_text("Ask a member for an invite link.")).to_be_visible()
+    await expect(page.get_by_role("link", name="Create one")).to_have_count(0)
+    await page.goto(f"{server.url}/invite/NOTHERE1")
+    await expect(page.get_by_role("heading", name="This invite has expired")).to_be_visible()
+    await expect(page.get_by_label("Username")).to_have_count(0)
+    await page.get_by_role("button", name="Log in").click()
+    await expect(page.get_by_label("Username")).to_be_visible()
+    # The log-in leads to the page that was asked for.
+    await page.goto(f"{server.url}/settings/appearance")
+    await reader.log_in("ann")
+    await expect(page.get_by_role("heading", name="Appearance")).to_be_visible()
+
+
+async def test_new_accounts_are_offered_only_where_they_are_accepted(
+    server: Server, browser: Browser, clients: Clients
+) -> None:
+    invite = await an_invite(clients("ann"))
+    reader = await visitor(browser)
+    page = reader.page
+    for mode in ("open", "closed"):
+        assert await asyncio.to_thread(server.stop) == 0
+        server.env["HEARTH_REGISTRATION_MODE"] = mode
+        await asyncio.to_thread(server.start)
+        await page.goto(f"{server.url}/login")
+        await expect(page.get_by_text("Forgot your password?")).to_be_visible()
+        await page.wait_for_load_state("networkidle")
+        link = page.get_by_role("link", name="Create one")
+        await expect(link).to_have_count(1 if mode == "open" else 0)
+        if mode == "open":
+            await link.click()
+            await expect(page.get_by_role("heading", name="Create an account")).to_be_visible()
+    await page.goto(f"{server.url}/invite/{invite}")
+    await expect(page.get_by_text("This server isn't accepting new accounts.")).to_be_visible()
+    await expect(page.get_by_role("button", name="Log in and join")).to_be_visible()
+    await expect(page.get_by_role("button", name="I don't have an account")).to_have_count(0)
+
+
+async def test_an_invite_is_accepted_only_with_its_button(
+    server: Server, browser: Browser, clients: Clients
+) -> None:
+    """The link shows the community. "Cancel" leaves without a trace, and "Join" joins."""
+    invite = await an_invite(clients("ann"))
+    guild = (await clients("ann").get("/users/@me/guilds")).body[0]["id"]
+    claim = server.admin_call("create_claim_link")["link"]
+    olga = await visitor(browser)
+    page = olga.page
+    await page.goto(claim)
+    await olga.log_in("olga")
+    await page.get_by_role("button", name="Cancel").click()
+    await olga.connected()
+    accepted: list[str] = []
+
+    def note(request: Request) -> None:
+        if request.method == "POST" and "/invites/" in request.url:
+            accepted.append(request.url)
+
+    page.on("request", note)
+    for link in (f"/invite/{invite}", f"/#invite={invite}"):
+        await page.goto(server.url + link)
+        await expect(page.get_by_role("heading", name="Join Den")).to_be_visible()
+        await expect(page.get_by_text("ann invited you")).to_be_visible()
+        await expect(page.get_by_text("2 members")).to_be_visible()
+        await page.get_by_role("button", name="Cancel").click()
+        await expect(page.get_by_role("heading", name="Friends")).to_be_visible()
+    assert accepted == []
+    assert (await clients("ann").get(f"/guilds/{guild}/members?limit=5")).status == 200
+    await page.goto(f"{server.url}/invite/{invite}")
+    await page.get_by_role("button", name="Join").click()
+    await expect(page.get_by_role("heading", name="general", exact=True)).to_be_visible()
+    # A member has nothing to join.
+    await page.goto(f"{server.url}/invite/{invite}")
+    await expect(page.get_by_role("heading", name="You're a member of Den")).to_be_visible()
+    await page.get_by_role("button", name="Open").click()
+    await expect(page.get_by_role("heading", name="general", exact=True)).to_be_visible()
+    assert len(accepted) == 1
+    assert olga.faults == []
+
+
+async def test_links_create_accounts_and_set_passwords(
+    server: Server, browser: Browser, clients: Clients
+) -> None:
+    """Claim, invite and reset links work, and one-time codes never stand in a path."""
+    claim = server.admin_call("create_claim_link")["link"]
+    reset = server.admin_call("create_reset_link", {"user": "bob"})["link"]
+    codes = [link.partition("=")[2] for link in (claim, reset)]
+    asked: list[str] = []
+
+    def note(request: Request) -> None:
+        asked.append(request.url.partition("#")[0])
+
+    owner, guest, bob = [await visitor(browser) for _ in range(3)]
+    for reader in (owner, bob):
+        reader.page.on("request", note)
+    await owner.page.goto(claim)
+    await expect(owner.page.get_by_role("heading", name="Set up your server")).to_be_visible()
+    # A reload keeps the form, and sends no code.
+    await owner.page.reload()
+    # Both fields are marked, not only the first.
+    await owner.log_in("olga the great", "short")
+    await expect(owner.page.get_by_text("Use lowercase letters, numbers")).to_be_visible()
+    await expect(owner.page.get_by_text("Use 8 to 128 characters.")).to_be_visible()
+    await owner.page.get_by_label("Username").fill("olga")
+    await owner.page.get_by_label("Password").fill("correct horse")
+    await owner.page.keyboard.press("Enter")
+    await expect(owner.page.get_by_role("heading", name="Create your community")).to_be_visible()
+    assert "claim" not in owner.page.url
+    await bob.page.goto(reset)
+    await bob.page.get_by_label("New password").fill("another horse")
+    await bob.page.reload()
+    await bob.page.get_by_label("New password").fill("another horse")
+    await bob.page.keyboard.press("Enter")
+    await bob.connected()
+    assert [url for url in asked if any(code in url for code in codes)] == []
+    await guest.page.goto(f"{server.url}/invite/{await an_invite(clients('ann'))}")
+    await expect(guest.page.get_by_role("heading", name="Join Den")).to_be_visible()
+    await guest.log_in("gwen")
+    await guest.connected()
+    await expect(guest.page.get_by_role("heading", name="general", exact=True)).to_be_visible()
+    assert owner.faults == guest.faults == bob.faults == []

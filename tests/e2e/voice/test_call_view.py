@@ -1,0 +1,174 @@
+"""Watching and hearing a call: full screen, chat, floating video, volume, devices and reloads."""
+
+from collections.abc import Callable
+
+import pytest
+from playwright.async_api import Browser, expect
+
+from tests.e2e.accessibility.test_screens import Inspector
+from tests.e2e.voice.test_p2p import SCREEN_HZ, SOUNDING_SCREEN
+from tests.e2e.voice.test_voice import Speaker
+from tests.support.harness import Client, Server
+
+PEAKS = """() => {
+  const context = new AudioContext();
+  const analysers = new Map();
+  const peak = ({ srcObject, volume }) => {
+    if (!analysers.has(srcObject)) {
+      const source = context.createMediaStreamSource(srcObject);
+      analysers.set(srcObject, source.connect(new AnalyserNode(context)));
+    }
+    const samples = new Float32Array(2048);
+    analysers.get(srcObject).getFloatTimeDomainData(samples);
+    return Math.max(...samples) * volume;
+  };
+  window.peaks = () => players.filter((player) => player.srcObject && !player.muted)
+    .map(peak).filter((level) => level > 0.01);
+}"""
+"""Defines `peaks()`: the amplitude of each audible player."""
+
+IPHONE = """() => {
+  Object.defineProperty(document, 'fullscreenEnabled', { value: false });
+  Object.defineProperty(HTMLMediaElement.prototype, 'volume', { get: () => 1, set() {} });
+}"""
+"""Removes full screen and the volume of media elements."""
+
+UNPLUG = """label => {
+  const devices = navigator.mediaDevices;
+  devices.enumerateDevices = async () =>
+    (await MediaDevices.prototype.enumerateDevices.call(devices))
+      .filter((device) => device.label !== label);
+  devices.dispatchEvent(new Event('devicechange'));
+}"""
+"""Unplugs the device with this label, and plugs all others in."""
+
+SENDERS = "connections.at(-1).getSenders()"
+PLAYERS = "players.filter((player) => player.srcObject)"
+
+
+async def hears_level(listener: Speaker, low: float, high: float) -> None:
+    """Wait until exactly one player is audible, with an amplitude in this range."""
+    await listener.until(f"peaks().map((peak) => peak > {low} && peak < {high}).join() === 'true'")
+
+
+async def test_one_click_watches_a_stream_that_follows_the_viewer(
+    server: Server, browser: Browser
+) -> None:
+    ann = await Speaker.come(browser, server, "ann", 0)
+    bob = await Speaker.come(browser, server, "bob", 0, reduced_motion="reduce", bypass_csp=True)
+    page, inspector = bob.page, Inspector()
+    await ann.join("General")
+    await ann.page.get_by_role("button", name="Share your screen").click()
+    await ann.page.get_by_role("link", name="general", exact=True).click()
+    await page.get_by_role("button", name="Watch ann's live stream").click()
+    large = page.locator("li[data-large]")
+    await bob.sees(large.locator("video"))
+
+    await page.get_by_role("button", name="Show chat").click()
+    await bob.say("nice shot")
+    await bob.expect_messages(["nice shot"])
+    await expect(large).to_be_in_viewport(ratio=0.99)
+
+    await large.dblclick()
+    await bob.until("document.fullscreenElement !== null")
+    await bob.until("document.querySelector('li[data-large]').clientWidth === innerWidth")
+    await page.get_by_role("button", name="Input device").press("Enter")
+    await expect(page.get_by_role("menuitemradio", name="Default")).to_be_checked()
+    await inspector.look(page, "full screen")
+    await page.get_by_role("menuitemradio", name="Default").click()
+    await page.get_by_role("button", name="Exit full screen").press("Enter")
+    await bob.until("document.fullscreenElement === null")
+
+    await page.get_by_role("link", name="general", exact=True).click()
+    floating = page.get_by_role("region", name="Floating video")
+    await bob.sees(floating.locator("video"))
+    await floating.hover()
+    await page.mouse.down()
+    await page.mouse.move(400, 600, steps=2)
+    await page.mouse.up()
+    await expect(floating).to_have_attribute("data-corner", "bottom-left")
+    await inspector.look(page, "floating video")
+    await floating.click()
+    await expect(large.locator("video")).to_be_visible()
+    await expect(floating).to_have_count(0)
+    assert ann.faults == bob.faults == inspector.faults == []
+
+
+@pytest.mark.slow
+async def test_volume_quality_and_reloads_on_a_phone(
+    server: Server, browser: Browser, clients: Callable[[str], Client]
+) -> None:
+    ann = await Speaker.come(browser, server, "ann", 440)
+    phone = {"width": 390, "height": 800}
+    bob = await Speaker.come(browser, server, "bob", 880, IPHONE, has_touch=True, screen=phone)
+    page, owner = bob.page, clients("ann")
+    await ann.join("General")
+    await bob.join("General")
+    guild_id, channel_id = page.url.split("/")[-2:]
+
+    # Voices get louder without clipping.
+    await page.evaluate(PEAKS)
+    await bob.hears(440)
+    await ann.page.evaluate("loud.gain.value = 0.2")
+    await hears_level(bob, 0.18, 0.22)
+    await bob.voice("General", "ann").click()
+    await page.get_by_role("slider").fill("200")
+    await hears_level(bob, 0.36, 0.44)
+    await ann.page.evaluate("loud.gain.value = 0.9")
+    await hears_level(bob, 0.8, 1)
+    await page.keyboard.press("Escape")
+
+    # Amplified audio follows the output device too.
+    await page.get_by_role("button", name="Output device").click()
+    await page.get_by_role("menuitemradio", name="Fake Audio Output 2").click()
+    await bob.until(f"{PLAYERS}.every((player) => player.sinkId)")
+    await page.evaluate(UNPLUG, "Fake Audio Output 2")
+    await bob.until(f"{PLAYERS}.every((player) => !player.sinkId)")
+    await page.evaluate(UNPLUG, "")
+    await bob.until(f"{PLAYERS}.every((player) => player.sinkId)")
+
+    # A stream is silent until it is watched, and has its own volume.
+    await ann.page.keyboard.press("Control+Shift+M")
+    await ann.page.evaluate(SOUNDING_SCREEN, SCREEN_HZ)
+    await ann.page.get_by_role("button", name="Share your screen").click()
+    await bob.hears(SCREEN_HZ)
+    await bob.until("peaks().length === 0")
+    await page.get_by_role("button", name="Watch ann's live stream").click()
+    await page.get_by_role("slider", name="Stream volume").fill("50")
+    await hears_level(bob, 0.45, 0.55)
+
+    await page.get_by_role("button", name="Full screen").click()
+    await expect(page.locator("li[data-large]")).to_have_css("width", "1280px")
+    await page.keyboard.press("Escape")
+    await expect(page.locator("[data-immersive]")).to_have_count(0)
+
+    await page.keyboard.press("Control+Shift+M")
+    await page.reload()
+    await bob.sees(page.locator("li[data-large] video"))
+    state = (await clients("bob").get(f"/guilds/{guild_id}/voice-states/@me")).body
+    assert state["self_mute"]
+
+    await page.set_viewport_size({"width": 800, "height": 390})
+    await expect(page.locator("li[data-large]")).to_have_css("height", "390px")
+
+    # A moderator's disconnect outlasts a reload.
+    await owner.patch(f"/guilds/{guild_id}/members/{state['user_id']}", {"channel_id": None})
+    await expect(page.locator("[data-voice]")).to_have_attribute("data-voice", "failed")
+    await page.reload()
+    await bob.connected()
+
+    # Settings reach the encoders during the call.
+    await owner.patch(f"/channels/{channel_id}", {"bitrate": 96_000, "video_quality_mode": 2})
+    await ann.until(f"{SENDERS}[0].getParameters().encodings[0].maxBitrate === 96000")
+    await ann.until(f"{SENDERS}[1].getParameters().degradationPreference === 'maintain-resolution'")
+    for path in (["Resolution", "480p"], ["Frame rate", "15 FPS"], ["Smoother video"]):
+        await ann.page.get_by_role("button", name="Stream quality").click()
+        for label in path:
+            await ann.page.get_by_role("menu").get_by_text(label, exact=True).click()
+    await ann.until(f"""{SENDERS}.some(({{ track }}) => track?.contentHint === 'motion'
+        && track.getConstraints().height.max === 480
+        && track.getConstraints().frameRate.max === 15)""")
+
+    await expect(page.get_by_role("button", name="Join voice")).to_be_visible()
+    assert await bob.connections() == 0
+    assert ann.faults == bob.faults == []

@@ -1,0 +1,358 @@
+"""Problems with voice: noise, unavailable microphones, blocked networks, and pages
+without https.
+"""
+
+import asyncio
+import re
+from collections.abc import Callable
+
+import pytest
+from playwright.async_api import Browser, expect
+
+from tests.e2e.accessibility.test_screens import Inspector
+from tests.e2e.support.browser import TIMEOUT_MS
+from tests.e2e.voice.test_voice import WAIT_S, Speaker
+from tests.e2e.voice.test_voice import rooms as rooms
+from tests.support.harness import POLL_INTERVAL_S, Server
+
+LOUD = """() => {
+  try {
+    localStorage.setItem('hearth.voice.threshold', '-80');
+    localStorage['hearth.voice.noise'] ??= '"none"';
+  } catch {}
+  window.asked = [];
+  const devices = navigator.mediaDevices;
+  if (!devices) return;
+  devices.getUserMedia = async ({ audio }) => {
+    asked.push(audio.noiseSuppression);
+    const context = new AudioContext();
+    const out = context.createMediaStreamDestination();
+    const { sampleRate } = context;
+    const buffer = new AudioBuffer({ length: 2 * sampleRate, sampleRate });
+    const samples = buffer.getChannelData(0);
+    const play = () => {
+      for (let i = 0; i < samples.length; i += 1) {
+        const at = i / sampleRate;
+        let voice = 0;
+        for (let n = 1; n <= 20; n += 1) voice += Math.sin(2 * Math.PI * 130 * n * at) / n;
+        samples[i] = window.says
+          ? 0.15 * voice * Math.abs(Math.sin(Math.PI * 3 * at))
+          : 0.06 * (Math.random() - 0.5);
+      }
+      const source = new AudioBufferSourceNode(context, { buffer, loop: true });
+      source.connect(out);
+      source.start();
+      return source;
+    };
+    let now = play();
+    window.say = (on) => {
+      window.says = on;
+      now.disconnect();
+      now = play();
+    };
+    return out.stream;
+  };
+}"""
+"""A microphone with white noise or, on request, a voice. It records its settings, and audio is
+always sent.
+"""
+
+LEVEL = """() => {
+  tones();
+  window.meter ??= new AnalyserNode(ears, { fftSize: 32768 });
+  window.metered ??= new Set();
+  for (const { track } of connections.at(-1).getReceivers()) {
+    if (track.kind !== 'audio' || metered.has(track)) continue;
+    metered.add(track);
+    ears.createMediaStreamSource(new MediaStream([track])).connect(meter);
+  }
+  const samples = new Float32Array(meter.fftSize);
+  meter.getFloatTimeDomainData(samples);
+  return 10 * Math.log10(samples.reduce((sum, one) => sum + one * one, 0) / samples.length + 1e-9);
+}"""
+"""Volume of the received audio in the last two thirds of a second, in dBFS."""
+
+
+async def level(person: Speaker, wanted: Callable[[float], bool]) -> float:
+    """Wait until a person hears this volume."""
+    last = 0.0
+    try:
+        async with asyncio.timeout(WAIT_S):
+            while not wanted(last := await person.page.evaluate(LEVEL)):  # noqa: ASYNC110
+                await asyncio.sleep(POLL_INTERVAL_S * 10)
+    except TimeoutError:
+        raise AssertionError(f"hears {last:.0f} dB; {person.faults}") from None
+    return last
+
+
+@pytest.mark.slow
+async def test_noise_suppression_keeps_the_voice(
+    server: Server, browser: Browser, rooms: tuple[str, str]
+) -> None:
+    """The setting changes during a call. If our filter does not work, the browser's own one is
+    used.
+    """
+    bob = await Speaker.come(browser, server, "bob", 880)
+    ann = await Speaker.come(browser, server, "ann", 440, LOUD)
+    await ann.join("Kitchen")
+    await bob.join("Kitchen")
+    # White noise between ±0.03 has -35 dBFS.
+    noise = await level(bob, lambda db: -38 < db < -32)
+    await ann.page.evaluate("say(true)")
+    # The voice has -20.5 dBFS. Its level rises for as long as the measured time holds noise.
+    voice = await level(bob, lambda db: db > -22.5)
+    before = await ann.page.evaluate("connections[0].getSenders()[0].track.id")
+    await ann.page.get_by_role("button", name="Settings", exact=True).click()
+    await ann.page.get_by_role("link", name="Voice").click()
+    way = ann.page.get_by_role("group", name="Noise suppression")
+    await way.get_by_role("radio", name="Strong").check()
+    await level(bob, lambda db: abs(db - voice) < 4)
+    await ann.until("asked.length === 2")
+    await ann.page.evaluate("say(false)")
+    await level(bob, lambda db: db < noise - 10)
+    await ann.page.evaluate("say(true)")
+    await level(bob, lambda db: abs(db - voice) < 4)
+    await ann.page.evaluate("say(false)")
+    await way.get_by_role("radio", name="Standard").check()
+    # The browser does this itself, so that the microphone is not opened again.
+    await level(bob, lambda db: abs(db - noise) < 3)
+    track = "(({ id, readyState }) => [id, readyState])(connections[0].getSenders()[0].track)"
+    assert await ann.page.evaluate(track) == [before, "live"]
+    assert await ann.page.evaluate("[connections.length, asked]") == [1, [False, False, True]]
+    await way.get_by_role("radio", name="Strong").check()
+    await ann.page.route(re.compile(r"\.wasm$"), lambda route: route.abort())
+    await ann.page.goto(server.url)
+    await ann.connected()
+    await ann.join("Kitchen")
+    await expect(ann.page.get_by_text("Using standard instead")).to_be_visible()
+    assert await ann.page.evaluate("asked") == [True]
+    assert ann.faults == bob.faults == []
+
+
+REFUSES = """() => {
+  window.refusal = 'NotAllowedError';
+  const devices = navigator.mediaDevices;
+  const real = devices?.getUserMedia.bind(devices);
+  if (devices) devices.getUserMedia = async (wanted) => {
+    if (refusal) throw new DOMException('no', refusal);
+    return real(wanted);
+  };
+}"""
+"""A microphone that cannot be opened, for the reason in `refusal`."""
+
+
+@pytest.mark.slow
+async def test_an_unavailable_microphone_is_explained(
+    server: Server, browser: Browser, rooms: tuple[str, str]
+) -> None:
+    """It can be refused, in use or missing. A microphone that is plugged in later is used
+    automatically.
+    """
+    ann = await Speaker.come(browser, server, "ann", 440)
+    bob = await Speaker.come(
+        browser,
+        server,
+        "bob",
+        880,
+        REFUSES,
+        color_scheme="dark",
+        reduced_motion="reduce",
+        bypass_csp=True,
+    )
+    await ann.join("Kitchen")
+    await bob.join("Kitchen")
+    await bob.page.set_viewport_size({"width": 390, "height": 800})
+    room = bob.page.get_by_role("region", name="Call in Kitchen")
+    eye = Inspector()
+    await expect(room.get_by_text("Microphone access is blocked.")).to_be_visible()
+    told = bob.page.get_by_role("status").filter(
+        has_text=re.compile("^(Voice connected|Unstable|Some|High|Moderate)")
+    )
+    await expect(told).to_have_count(1)
+    await eye.look(bob.page, "refused")
+    await bob.hears(440)
+    again = room.get_by_role("button", name="Retry microphone")
+    for refusal, words in (
+        ("NotReadableError", "Another app is using your microphone."),
+        ("NotFoundError", "No microphone found."),
+    ):
+        await bob.page.evaluate("name => { refusal = name }", refusal)
+        await again.click()
+        await expect(room.get_by_text(words)).to_be_visible()
+    await bob.page.evaluate("refusal = ''")
+    await bob.page.evaluate("navigator.mediaDevices.dispatchEvent(new Event('devicechange'))")
+    await ann.hears(880)
+    await expect(room.get_by_text("No microphone found.")).to_have_count(0)
+    # On other pages, the voice panel is still visible.
+    await room.get_by_role("button", name="show details").click()
+    figures = bob.page.get_by_role("dialog", name="Voice connection")
+    await expect(figures).to_contain_text("UDP (fastest)")
+    await eye.look(bob.page, "figures")
+    await bob.page.keyboard.press("Escape")
+    await expect(figures).to_be_hidden()
+    await bob.page.get_by_role("button", name="Channels and communities").click()
+    await bob.page.get_by_role("link", name="general", exact=True).click()
+    strip = bob.page.get_by_role("region", name="Voice connected")
+    await eye.look(bob.page, "in voice elsewhere")
+    await strip.get_by_role("button", name="Mute").click()
+    await ann.hears()
+    await strip.get_by_role("link").click()
+    await room.get_by_role("button", name="Leave voice").click()
+    await expect(ann.voice("Kitchen", "bob")).to_have_count(0)
+    assert ann.faults == bob.faults == eye.faults == []
+
+
+SHUT = """() => {
+  window.shut = '';
+  const later = setTimeout;
+  window.setTimeout = (work, ms, ...more) =>
+    later(work, shut === 'udp|tcp' && ms === 12000 ? 1000 : ms, ...more);
+  const before = RTCPeerConnection;
+  window.RTCPeerConnection = class extends before {
+    setRemoteDescription({ type, sdp }) {
+      const ways = new RegExp(`^(a=candidate:\\\\S+ 1 (?:${shut}) \\\\S+ \\\\S+) \\\\d+`, 'gim');
+      return super.setRemoteDescription({ type, sdp: shut ? sdp.replace(ways, '$1 9') : sdp });
+    }
+  };
+}"""
+"""Simulates a network that blocks the server's ports for the protocols in `shut`.
+
+If all are blocked, long timeouts last a second.
+"""
+
+
+@pytest.mark.slow
+async def test_blocked_routes_are_avoided_or_explained(
+    server: Server, browser: Browser, rooms: tuple[str, str]
+) -> None:
+    ann = await Speaker.come(browser, server, "ann", 440)
+    bob = await Speaker.come(
+        browser,
+        server,
+        "bob",
+        880,
+        SHUT,
+        color_scheme="light",
+        reduced_motion="reduce",
+        bypass_csp=True,
+    )
+    await ann.join("Kitchen")
+    await bob.page.evaluate("shut = 'udp'")
+    await bob.join("Kitchen")
+    await bob.hears(440)
+    await ann.hears(880)
+    panel = bob.page.get_by_role("region", name="Voice", exact=True)
+    await panel.get_by_role("button", name="show details").press("Enter")
+    figures = bob.page.get_by_role("dialog", name="Voice connection")
+    await expect(figures).to_contain_text("your network blocks UDP", timeout=TIMEOUT_MS)
+    await expect(figures).to_contain_text("Ping")
+    eye = Inspector()
+    await eye.look(bob.page, "around")
+    await bob.page.keyboard.press("Escape")
+    await bob.leave()
+    await bob.page.evaluate("shut = 'udp|tcp'")
+    tree = bob.page.get_by_role("navigation", name="Channels")
+    await tree.get_by_role("link", name="Kitchen, voice").click()
+    room = bob.page.get_by_role("region", name="Call in Kitchen")
+    await expect(room.get_by_text("Voice is blocked by your network.")).to_be_visible()
+    await expect(room.get_by_role("link", name="Test connection")).to_be_visible()
+    await expect(bob.page.locator("[data-voice]")).to_have_text("Voice disconnected")
+    await eye.look(bob.page, "no way")
+    # The message also appears on other pages.
+    await tree.get_by_role("link", name="general", exact=True).click()
+    await expect(panel.get_by_text("Voice is blocked by your network.")).to_be_visible()
+    await bob.page.evaluate("shut = ''")
+    await panel.get_by_role("button", name="Try again").click()
+    await bob.is_in()
+    await bob.hears(440)
+    assert ann.faults == bob.faults == eye.faults == []
+
+
+VOLUME_IS_FIXED = """() => {
+  Object.defineProperty(HTMLMediaElement.prototype, 'volume', { get: () => 1, set() {} });
+}"""
+"""Simulates a device on which pages cannot set the volume, such as an iPhone."""
+
+
+@pytest.mark.slow
+async def test_users_without_https_can_only_listen(
+    server: Server, browser: Browser, rooms: tuple[str, str]
+) -> None:
+    ann = await Speaker.come(browser, server, "ann", 440)
+    bob = await Speaker.come(browser, server, "bob", 880, VOLUME_IS_FIXED, host="hearth.test")
+    assert not await bob.page.evaluate("isSecureContext")
+    await ann.join("Kitchen")
+    await bob.join("Kitchen")
+    await bob.hears(440)
+    room = bob.page.get_by_role("region", name="Call in Kitchen")
+    await expect(room.get_by_text("Speaking requires HTTPS.")).to_be_visible()
+    # Muting works although this device ignores the volume of a player.
+    await bob.voice("Kitchen", "ann").click()
+    profile = bob.page.get_by_role("dialog", name="ann's profile")
+    await profile.get_by_role("slider").fill("0")
+    await bob.until("players.some((one) => one.muted)")
+    await bob.page.goto(f"http://hearth.test:{server.port}/voice-check")
+    verdict = bob.page.locator("[data-verdict]")
+    await expect(verdict).to_contain_text("You can listen here, but not speak.")
+    # The browser itself reports that the page is not secure.
+    assert ann.faults == [fault for fault in bob.faults if "Opener-Policy" not in fault] == []
+
+
+LEFT = """() => {
+  navigator.mediaDevices.getDisplayMedia = async (wanted) => {
+    window.wanted = wanted;
+    const context = new AudioContext();
+    const tone = new OscillatorNode(context, { frequency: 660 });
+    const sides = new ChannelMergerNode(context, { numberOfInputs: 2 });
+    const out = new MediaStreamAudioDestinationNode(context, { channelCount: 2 });
+    tone.connect(sides, 0, 0).connect(out);
+    tone.start();
+    const canvas = document.createElement('canvas');
+    canvas.getContext('2d').fillRect(0, 0, 9, 9);
+    return new MediaStream([...canvas.captureStream(5).getTracks(), ...out.stream.getTracks()]);
+  };
+}"""
+"""Simulates a shared screen whose audio is a tone of 660 Hz on the left channel."""
+
+SIDES = """async () => {
+  const loud = [0, 0];
+  for (const { track } of connections.at(-1).getReceivers()) {
+    if (track.kind !== 'audio') continue;
+    const source = ears.createMediaStreamSource(new MediaStream([track]));
+    const sides = new ChannelSplitterNode(ears, { numberOfOutputs: 2 });
+    source.connect(sides);
+    const analysers = loud.map(() => new AnalyserNode(ears, { fftSize: 4096 }));
+    analysers.forEach((one, side) => sides.connect(one, side));
+    await new Promise((done) => setTimeout(done, 200));
+    analysers.forEach((one, side) => {
+      const samples = new Float32Array(4096);
+      one.getFloatTimeDomainData(samples);
+      loud[side] = Math.max(loud[side], ...samples);
+    });
+  }
+  return loud[0] > 0.1 && loud[1] < 0.02;
+}"""
+"""Return whether there is sound only on the left channel."""
+
+
+@pytest.mark.slow
+async def test_the_audio_of_a_shared_screen_is_stereo(
+    server: Server, browser: Browser, rooms: tuple[str, str]
+) -> None:
+    ann = await Speaker.come(browser, server, "ann", 440, LEFT)
+    bob = await Speaker.come(browser, server, "bob", 880)
+    await ann.join("Kitchen")
+    await bob.join("Kitchen")
+    await bob.hears(440)
+    # Muting the microphone does not mute the screen.
+    await ann.page.keyboard.press("Control+Shift+M")
+    room = ann.page.get_by_role("region", name="Call in Kitchen")
+    await room.get_by_role("button", name="Share your screen").click()
+    await bob.hears(660)
+    await bob.until(f"({SIDES})()")
+    # Recorded system audio must not contain the voices of the call.
+    assert await ann.page.evaluate("wanted.audio.restrictOwnAudio")
+    assert await ann.page.evaluate(
+        "navigator.mediaDevices.getSupportedConstraints().restrictOwnAudio"
+    )
+    assert ann.faults == bob.faults == []

@@ -1,0 +1,79 @@
+"""Voice through a TURN relay: coturn with the settings of the documentation."""
+
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from playwright.async_api import Browser, expect
+
+from hearth.net.rest.static import DIST
+from tests.e2e.voice.test_voice import Speaker
+from tests.e2e.voice.test_voice import rooms as rooms
+from tests.support.harness import PASSWORD, Server
+from tests.support.services.coturn import COTURN, SECRET, coturn
+
+ONLY_RELAYS = """
+  const before = window.RTCPeerConnection;
+  window.RTCPeerConnection = class extends before {
+    constructor(words) {
+      super({ ...words, iceTransportPolicy: 'relay' });
+      (window.relayed ??= []).push(this);
+    }
+  };
+"""
+
+pytestmark = pytest.mark.skipif(COTURN is None, reason="coturn is not installed")
+
+
+@pytest.fixture
+def relay(tmp_path: Path) -> Iterator[int]:
+    """Start a relay on this machine, and return its port."""
+    with coturn(tmp_path) as port:
+        yield port
+
+
+@pytest.fixture
+def server(tmp_path: Path, relay: int) -> Iterator[Server]:
+    """Start a server that uses the relay, with two people in a guild."""
+    if not (DIST / "index.html").exists():
+        pytest.skip("the web client is not built: make setup")
+    running = Server(
+        tmp_path / "data",
+        HEARTH_VOICE_TURN=f"turn:127.0.0.1:{relay}?transport=udp",
+        HEARTH_VOICE_TURN_SECRET=SECRET,
+    ).start()
+    try:
+        for name in ("ann", "bob"):
+            running.admin_call("create_user", {"username": name, "password": PASSWORD})
+        guild, _ = running.guild("Den", "ann")
+        running.join(guild, "bob")
+        yield running
+    finally:
+        assert running.stop() == 0
+
+
+@pytest.mark.slow
+async def test_the_relay_is_used_if_no_other_route_works(
+    server: Server, browser: Browser, rooms: tuple[str, str]
+) -> None:
+    # The voice check, which needs no account, shows whether the relay helps.
+    guest = await (await browser.new_context()).new_page()
+    await guest.goto(f"{server.url}/voice-check")
+    row = guest.get_by_role("listitem").filter(has_text="Relay (TURN)")
+    await expect(row).to_contain_text("Responded in")
+    ann = await Speaker.come(browser, server, "ann", 440)
+    bob = await Speaker.come(browser, server, "bob", 880)
+    await ann.page.add_init_script(ONLY_RELAYS)
+    await ann.page.reload()
+    await ann.connected()
+    await ann.join("Kitchen")
+    await bob.join("Kitchen")
+    await ann.hears(880)
+    await bob.hears(440)
+    ways = await ann.page.evaluate(
+        """async () => [...(await relayed.at(-1).getStats()).values()]
+            .filter(({ type, bytesSent }) => type === 'local-candidate')
+            .map(({ candidateType }) => candidateType)"""
+    )
+    assert set(ways) == {"relay"}
+    assert ann.faults == bob.faults == []

@@ -1,0 +1,529 @@
+"""Three nodes that serve one Hearth: all serve people, and each one can be the owner."""
+
+import asyncio
+import json
+import re
+import signal
+import sys
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
+from functools import partial
+from itertools import count
+from pathlib import Path
+from typing import Any, Self
+
+import aiohttp
+import pytest
+
+from hearth.commands.admin.stored_settings import load_stored_settings
+from hearth.config import load
+from hearth.core.cluster.nodes import NodeAddress
+from hearth.net.workers.follower import STATUS_TIMEOUT_S
+from hearth.store.sql.postgres_slots import PostgresSlotStore
+from tests.integration.bots.test_interactions import EPHEMERAL, callback, hook
+from tests.integration.imports.test_uploads import in_console
+from tests.integration.support.maintenance import change_settings, run_task
+from tests.integration.support.personal_data import download_export, has_indexed, wait_for_export
+from tests.support.cli import hearth
+from tests.support.cluster import namespaces
+from tests.support.cluster.nodes import (
+    KEY,
+    Node,
+    cluster,
+    isolate_nodes,
+    retry_at_leader,
+    try_post,
+    wait_connected,
+    wait_for_leader,
+)
+from tests.support.harness import PASSWORD, Client, Gateway, Server, wait_until
+from tests.support.requirements import unsupported
+from tests.support.samples.components import button, row
+from tests.support.services import postgres
+from tests.support.services.s3 import S3Server
+
+pytestmark = pytest.mark.slow
+
+_names = count()
+
+
+@pytest.fixture(scope="module")
+def started(tmp_path_factory: pytest.TempPathFactory, s3: S3Server) -> Iterator[list[Node]]:
+    """Start a cluster of three nodes. Another node is not started."""
+    with ThreadPoolExecutor() as threads, ExitStack() as stack:
+        folder = tmp_path_factory.mktemp("cluster")
+        made = threads.submit(asyncio.run, cluster(folder, s3)).result()
+        if namespaces.can_create_namespaces():
+            stack.callback(isolate_nodes(made).close)
+        made[0].start()
+        assert len([*threads.map(Node.start, made[1:3])]) == 2
+        yield made
+        for each in made:
+            if each.process is not None:
+                each.signal(signal.SIGCONT)
+                each.kill()
+
+
+@pytest.fixture
+async def nodes(started: list[Node]) -> list[Node]:
+    """Return the three nodes, once all of them serve people."""
+    for node in started[:3]:
+        if node.process is None:
+            await asyncio.to_thread(node.start)
+    await wait_connected(started[:3])
+    return started[:3]
+
+
+@pytest.fixture
+def fourth(started: list[Node]) -> Iterator[Node]:
+    """Return the node that is not started."""
+    node, env = started[3], dict(started[3].env)
+    yield node
+    node.env = env
+    if node.process is not None:
+        node.kill()
+
+
+class RetryingWriter:
+    """A person who writes to a channel until each message is acknowledged."""
+
+    def __init__(self, nodes: list[Node], ann: Client, guild: int, channel: int) -> None:
+        self.nodes, self.ann, self.guild = nodes, ann, guild
+        self.place = f"/channels/{channel}/messages"
+
+    @classmethod
+    async def begin(cls, nodes: list[Node]) -> Self:
+        """Create the person and the channel."""
+        serving, name = await wait_for_leader(nodes), f"ann{next(_names)}"
+        ann = await asyncio.to_thread(serving.create_user, name, PASSWORD)
+        guild, channel = await asyncio.to_thread(serving.guild, "Den", name)
+        return cls(nodes, ann, guild, channel)
+
+    async def say(self, content: str) -> None:
+        """Write a message at the node that serves."""
+        body = {"content": content, "nonce": content, "enforce_nonce": True}
+        await retry_at_leader(self.ann, self.nodes, "POST", self.place, json=body)
+
+    async def end(self) -> list[str]:
+        """Return the texts of all messages, the oldest first."""
+        page = await retry_at_leader(self.ann, self.nodes, "GET", f"{self.place}?limit=100")
+        await self.ann.close()
+        return [each["content"] for each in reversed(page)]
+
+
+async def test_a_private_thread_goes_on_with_the_next_leader(nodes: list[Node]) -> None:
+    talk, first = await RetryingWriter.begin(nodes), await wait_for_leader(nodes)
+    ann, place = talk.ann, talk.place.replace("messages", "threads")
+    thread = (
+        f"/channels/{(await retry_at_leader(ann, nodes, 'POST', place, json={'name': 't'}))['id']}"
+    )
+    talk.place = f"{thread}/messages"
+    said = await retry_at_leader(ann, nodes, "POST", talk.place, json={"content": "one"})
+    await retry_at_leader(ann, nodes, "PUT", f"{thread}/messages/pins/{said['id']}")
+    await retry_at_leader(ann, nodes, "PATCH", thread, json={"archived": True})
+    # The next owner does not have the archived thread in memory.
+    await asyncio.to_thread(first.kill)
+    nodes.remove(first)
+    second = await wait_for_leader(nodes)
+    (ann.server,) = (node for node in nodes if node is not second)
+    await ann.connect()
+    await talk.say("two")
+    woken = await ann.event("THREAD_UPDATE")
+    assert (woken["thread_metadata"]["archived"], "last_pin_timestamp" in woken) == (False, True)
+    assert (await ann.event("MESSAGE_CREATE"))["content"] == "two"
+    assert (await retry_at_leader(ann, nodes, "GET", thread))[
+        "message_count"
+    ] == 3  # with the pin's notice
+    await talk.end()
+
+
+async def test_another_node_takes_over(nodes: list[Node]) -> None:
+    talk = await RetryingWriter.begin(nodes)
+    await talk.say("one")
+    first = await wait_for_leader(nodes)
+    first.kill()
+    nodes.remove(first)
+    await talk.say("two")
+    await asyncio.to_thread(first.start)  # Two of three nodes would not survive the next failure.
+    nodes.append(first)
+
+    # A node that was stopped notices that another one has replaced it, and follows it.
+    second = await wait_for_leader(nodes)
+    second.signal(signal.SIGSTOP)
+    late = asyncio.create_task(try_post(second, talk.ann, talk.place))
+    nodes.remove(second)
+    await talk.say("three")
+    second.signal(signal.SIGCONT)
+    last = ["late"] if await late == 200 else []
+    nodes.append(second)
+    await wait_connected(nodes)
+    assert await talk.end() == ["one", "two", "three", *last]
+
+
+async def test_a_node_that_is_cut_off_acknowledges_nothing(nodes: list[Node]) -> None:
+    """It reaches neither the other nodes nor the databases, but clients still reach it."""
+    first = await wait_for_leader(nodes)
+    if first.machine is None:
+        unsupported("network namespaces")
+    talk = await RetryingWriter.begin(nodes)
+    await talk.say("one")
+    first.machine.cut()
+    late = asyncio.create_task(try_post(first, talk.ann, talk.place))
+    nodes.remove(first)
+    await talk.say("two")
+    assert await late != 200
+    first.machine.reconnect()
+    nodes.append(first)
+    await wait_connected(nodes)
+    assert await talk.end() == ["one", "two"]
+
+
+async def test_a_node_that_hangs_is_replaced(nodes: list[Node]) -> None:
+    """The other nodes have its data exports, and a search index of their own."""
+    talk = await RetryingWriter.begin(nodes)
+    said = ["heron", "heron two"]
+    for each in said:
+        await talk.say(each)
+    while (await talk.ann.post("/users/@me/harvest")).status == 503:
+        await wait_connected(nodes)
+    export = await wait_for_export(talk.ann)
+    await wait_until(lambda: all(has_indexed(node, "heron") for node in nodes))
+    hung = await wait_for_leader(nodes)
+    starts = hung.log.read_text().count("this node starts again")
+    hung.hang()
+    await talk.say("three")
+    await wait_until(lambda: hung.log.read_text().count("this node starts again") > starts)
+    await wait_connected(nodes)
+    for node in nodes:
+        assert b"heron two" in await download_export(talk.ann, node, export)
+    found: dict[str, Any] = {}
+    while "messages" not in found:
+        found = await retry_at_leader(talk.ann, nodes, "GET", f"{talk.place}/search?content=heron")
+    assert [each["content"] for [each] in found["messages"]] == said[::-1]
+    assert await talk.end() == [*said, "three"]
+
+
+async def test_a_node_for_the_gateway_joins_and_leaves(fourth: Node, nodes: list[Node]) -> None:
+    """It has two workers, and its session goes on at another node."""
+    talk = await RetryingWriter.begin(nodes)
+    fourth.env |= {"HEARTH_CLUSTER_ROLES": "gateway", "HEARTH_SERVER_WORKERS": "2"}
+    await asyncio.to_thread(fourth.start)
+    await wait_connected([*nodes, fourth])
+    ann = Client(fourth, talk.ann.id, talk.ann.token, name=talk.ann.name)
+    refused = await ann.get("/users/@me")
+    assert (refused.status, "role" in refused.body["message"]) == (503, True)
+    assert await fourth.status("?role=rest") == (503, "another node serves")
+    assert await fourth.status("?role=gateway") == (200, "ready")
+    assert await fourth.status("?role=api") == (400, "unknown role")
+    assert not (fourth.data / "messages").exists()
+
+    before = await ann.connect()
+    await talk.say("one")
+    assert (await before.event("MESSAGE_CREATE"))["content"] == "one"
+    await fourth.shows("hearth_sessions", 1)
+    await ann.session.close()
+    assert await asyncio.to_thread(fourth.stop) == 0
+    await before.other(7)
+    await talk.say("two")
+    after = await Gateway.open(nodes[0])
+    await after.send(6, {"token": ann.token, "session_id": before.session_id, "seq": before.seq})
+    assert (await after.event("MESSAGE_CREATE"))["content"] == "two"
+    await after.event("RESUMED")
+    await asyncio.gather(after.close(), ann.close(), talk.end())
+
+
+async def test_a_mention_counts_at_a_log_in_on_another_node(nodes: list[Node]) -> None:
+    talk, first = await RetryingWriter.begin(nodes), await wait_for_leader(nodes)
+    bob = await asyncio.to_thread(first.create_user, "bob")
+    await asyncio.to_thread(first.join, talk.guild, "bob")
+    bob.server = next(node for node in nodes if node is not first)
+    await talk.say(f"<@{bob.id}>")
+    await bob.get("/users/@me")  # The answer follows the event of the message.
+    ready = (await bob.connect()).dispatches[0][2]
+    assert [entry["mention_count"] for entry in ready["read_state"]["entries"]] == [1]
+    await asyncio.gather(bob.close(), talk.end())
+
+
+@pytest.mark.parametrize("failure", ["frozen", "killed owner"])
+async def test_the_users_of_a_dead_node_go_offline(nodes: list[Node], failure: str) -> None:
+    talk, first = await RetryingWriter.begin(nodes), await wait_for_leader(nodes)
+    ann, name = talk.ann, f"bob{next(_names)}"
+    bob = await asyncio.to_thread(first.create_user, name)
+    await asyncio.to_thread(first.join, talk.guild, name)
+    ann.server, other = (node for node in nodes if node is not first)
+    bob.server = dead = other if failure == "frozen" else first
+
+    async def next_status() -> str:
+        """Return Bob's next status. Ann must not be shown as offline meanwhile."""
+        while (shown := await ann.event("PRESENCE_UPDATE", 60))["user"]["id"] != str(bob.id):
+            assert shown["status"] == "online"
+        return shown["status"]
+
+    before = await ann.connect()
+    await bob.connect()
+    assert await next_status() == "online"
+    dead.signal(signal.SIGSTOP)  # Its sockets stay open, as after a loss of power.
+    try:
+        if failure != "frozen":
+            dead.kill()
+            await wait_for_leader([ann.server, other])
+            await wait_connected([ann.server, other])
+        if before.socket.closed:  # Soon after the start of a node, the majority can lapse.
+            await before.close()
+            ann.gateway = await Gateway.open(ann.server)
+            resume = {"token": ann.token, "session_id": before.session_id, "seq": before.seq}
+            await ann.gateway.send(6, resume)
+        assert await next_status() == "offline"
+    finally:
+        if dead.process is not None:
+            dead.kill()
+        await asyncio.gather(bob.close(), ann.close())
+
+
+async def test_sessions_go_on_while_the_leader_replaces_its_processes(nodes: list[Node]) -> None:
+    talk, first = await RetryingWriter.begin(nodes), await wait_for_leader(nodes)
+    other = next(node for node in nodes if node is not first)
+    listener = Client(other, talk.ann.id, talk.ann.token, name=talk.ann.name)
+    staying, moving = await listener.connect(), await talk.ann.connect()
+    assert first.process is not None
+    first.process.send_signal(signal.SIGHUP)
+    await moving.other(7, within=60)
+    await talk.say("one")
+    assert (await staying.event("MESSAGE_CREATE"))["content"] == "one"
+    await asyncio.gather(listener.close(), talk.end())
+
+
+@pytest.mark.parametrize("ending", ["stop", "kill"])
+async def test_an_interaction_goes_on_with_the_next_leader(nodes: list[Node], ending: str) -> None:
+    talk, first = await RetryingWriter.begin(nodes), await wait_for_leader(nodes)
+    bot = await asyncio.to_thread(first.bot, f"bot{next(_names)}", talk.ann.name, talk.guild)
+    bot.server, talk.ann.server = (node for node in nodes if node is not first)
+    await asyncio.gather(bot.connect(), talk.ann.connect())
+    message = (await bot.post(talk.place, {"components": [row(button())]})).body
+    place = {"channel_id": message["channel_id"], "message_id": message["id"]}
+    data = {"component_type": 2, "custom_id": "b"}
+    await talk.ann.post(
+        "/interactions", {"type": 3, "application_id": bot.id, "data": data} | place
+    )
+    got = await bot.event("INTERACTION_CREATE")
+    # Only a deferred answer is stored before its reply.
+    answer = {"type": 4 if ending == "stop" else 5, "data": {"content": "a", "flags": EPHEMERAL}}
+    assert (await bot.post(callback(got), answer)).status == 204
+    await talk.ann.event("INTERACTION_SUCCESS")
+    await asyncio.to_thread(getattr(first, ending))
+    nodes.remove(first)
+    path = f"{hook(got)}/messages/@original"
+    edited = await retry_at_leader(bot, nodes, "PATCH", path, json={"content": "b"})
+    assert (edited["content"], edited["flags"]) == ("b", EPHEMERAL)
+    await asyncio.gather(bot.close(), talk.end())
+
+
+async def test_machines_without_the_key_or_a_name_cannot_join(
+    fourth: Node, nodes: list[Node]
+) -> None:
+    """They learn the reason."""
+    name = (await wait_for_leader(nodes)).data.name
+
+    def reason(**env: str) -> str:
+        fourth.env |= env
+        with pytest.raises(RuntimeError, match="no ready line"):
+            fourth.start()
+        assert fourth.stop() == 1
+        return fourth.log.read_text()
+
+    said = await asyncio.to_thread(reason, HEARTH_CLUSTER_KEY="another-secret-text")
+    assert "key in section [cluster] differs" in said
+    own = {"HEARTH_CLUSTER_KEY": KEY, "HEARTH_CLUSTER_NAME": name}
+    assert f"has the name {name} already" in await asyncio.to_thread(reason, **own)
+
+
+@pytest.mark.parametrize(
+    ("setting", "advice"),
+    [
+        ("MESSAGES", "change messages in section [storage]"),
+        ("FILES", "Set files in section [storage] as on the other nodes"),
+        ("S3_SECRET", "Change s3_secret in section [storage]"),
+    ],
+)
+async def test_a_node_with_a_wrong_storage_server_cannot_join(
+    started: list[Node], nodes: list[Node], tmp_path: Path, setting: str, advice: str
+) -> None:
+    name = f"HEARTH_STORAGE_{setting}"
+    wrong = {name: f"{started[3].env[name]}x"}
+    assert advice in await asyncio.to_thread(start_refused, started[3], tmp_path, **wrong)
+
+
+async def test_a_node_with_a_wrong_clock_cannot_join(fourth: Node, nodes: list[Node]) -> None:
+    early = (
+        "import runpy, sys, time; wall = time.time; time.time = lambda: wall() + 120\n"
+        "sys.argv = sys.argv[3:]; runpy.run_module('hearth', run_name='__main__')"
+    )
+    prefix, fourth.prefix = fourth.prefix, (*fourth.prefix, sys.executable, "-c", early)
+    try:
+        with pytest.raises(RuntimeError, match="no ready line"):
+            await asyncio.to_thread(fourth.start)
+    finally:
+        fourth.prefix = prefix
+    assert fourth.stop() == 1
+    assert "is 120 s ahead of the clock of the database" in fourth.log.read_text()
+
+
+def start_refused(node: Node, folder: Path, **env: str) -> str:
+    """Return the error of a new node with the settings of another one."""
+    env = node.env | {"HEARTH_CLUSTER_KEY": KEY, "HEARTH_CLUSTER_NAME": "node4"} | env
+    done = hearth("serve", "--data", folder / "data", "--listen", "127.0.0.1:0", **env)
+    assert done.returncode == 1
+    return done.stderr
+
+
+async def test_an_earlier_version_neither_joins_nor_takes_over(
+    started: list[Node], nodes: list[Node], tmp_path: Path
+) -> None:
+    """A row of a later migration makes all nodes outdated. A rollback would delete the row."""
+    first, database = (
+        await wait_for_leader(nodes),
+        nodes[0].env["HEARTH_STORAGE_METADATA"].split("/")[-1],
+    )
+    others = [node for node in nodes if node is not first]
+    logged = [len(other.log.read_text()) for other in others]
+
+    def logs() -> list[str]:
+        return [each.log.read_text()[at:] for each, at in zip(others, logged, strict=True)]
+
+    run = partial(postgres.server().run, database=database)
+    run("INSERT INTO _sqlite_migrations VALUES (9999, 'hearth', '9999_later', '')")
+    try:
+        await wait_until(lambda: all("cannot take over; update it" in each for each in logs()))
+        await asyncio.to_thread(first.stop)
+        await wait_until(lambda: all("node=none" in each for each in logs()))
+        said = await asyncio.to_thread(start_refused, started[3], tmp_path)
+        assert "newer version of Hearth (9999_later). Install the version" in said
+        words = "cluster", "--data", others[0].data
+        shown = await asyncio.to_thread(hearth, *words, **others[0].env)
+        assert "cannot take over: a newer version of Hearth" in shown.stdout
+        assert not any("is the owner now" in each for each in logs())
+    finally:
+        run("DELETE FROM _sqlite_migrations WHERE id = 9999")
+    await wait_for_leader(others)
+
+
+async def test_operators_see_the_nodes(nodes: list[Node]) -> None:
+    await asyncio.to_thread(_tells_operators, nodes)
+
+
+def _tells_operators(nodes: list[Node]) -> None:
+    """Check what the commands say on a node that is not the owner."""
+    while True:
+        for node in nodes:
+            before = _state(node)
+            if before["owner"] in (None, before["address"]):
+                continue
+            shown = hearth("cluster", "--data", node.data, **node.env)
+            users = hearth("admin", "--data", node.data, "user", "list", **node.env)
+            backup = hearth(
+                "admin", "--data", node.data, "backup", node.data.with_suffix(".backup"), **node.env
+            )
+            # On a busy machine, another node can take over meanwhile.
+            lines = shown.stdout.splitlines()[:3]  # Warnings can follow.
+            is_calm = "accepts no connection" not in shown.stdout and " waits" not in "".join(lines)
+            if before == _state(node) and is_calm:
+                assert [line.split()[0] for line in lines] == ["node1", "node2", "node3"]
+                [serves] = [line for line in lines if " serves since " in line]
+                assert serves.split()[1] == before["owner"]
+                assert all("roles gateway rest voice jobs" in line for line in lines)
+                # Only the owner's line does not say whether its workers have an answer yet.
+                lags = [re.search(r", lag (\d+) ms$", line) for line in lines if line != serves]
+                assert all(lag and int(lag[1]) < 1000 * STATUS_TIMEOUT_S for lag in lags), lines
+                assert users.returncode == 0
+                assert f"Run it on {serves.split()[0]}." in backup.stderr
+                return
+
+
+def _state(node: Node) -> dict[str, Any]:
+    """Return a node's address, and the owner that it sees."""
+    state = json.loads(hearth("cluster", "--json", "--data", node.data, **node.env).stdout)
+    return {name: state[name] for name in ("address", "owner", "epoch")}
+
+
+async def test_the_console_exports_through_any_node_and_with_the_next_leader(
+    nodes: list[Node],
+) -> None:
+    talk, first = await RetryingWriter.begin(nodes), await wait_for_leader(nodes)
+    ann, others = talk.ann, [node for node in nodes if node is not first]
+    await talk.say("kept for years")
+    await asyncio.to_thread(first.admin_call, "add_operator", {"user": str(ann.id)})
+
+    async def exported(asked: Node, sending: Node) -> bytes:
+        ann.server = asked
+        export = await in_console(ann, "export_guild_for_download", guild=str(talk.guild))
+        return await download_export(ann, sending, export)
+
+    assert b"kept for years" in await exported(*others)
+    await asyncio.to_thread(first.kill)
+    await wait_for_leader(others)
+    await wait_connected(others)
+    assert b"kept for years" in await exported(*others)
+    assert b"kept for years" in await exported(*reversed(others))
+    await ann.close()
+
+
+async def test_settings_of_the_console_reach_all_nodes_and_the_next_leader(
+    nodes: list[Node],
+) -> None:
+    talk, first = await RetryingWriter.begin(nodes), await wait_for_leader(nodes)
+    shown = await asyncio.to_thread(change_settings, first, {"media.file_bytes": 10})
+    assert shown["voice.addresses"]["fixed"]
+    for node in nodes:  # Commands read them from the database.
+        config = load(None, node.env, {"server.data": str(node.data)})
+        assert load_stored_settings(config).media.file_bytes == 10
+    await asyncio.to_thread(first.kill)
+    nodes.remove(first)
+    await talk.say("one")
+    await asyncio.to_thread(first.start)
+    nodes.append(first)
+    await wait_connected(nodes)
+
+    async def statuses() -> set[int]:
+        found: set[int] = set()
+        for talk.ann.server in nodes:
+            form = aiohttp.FormData()
+            form.add_field("files[0]", b"x" * 11, filename="a.txt")
+            found.add((await talk.ann.call("POST", talk.place, data=form)).status)
+        return found
+
+    assert await statuses() == {400}
+    second = await wait_for_leader(nodes)
+    await asyncio.to_thread(change_settings, second, {"media.file_bytes": None})
+    await talk.say("two")
+    assert await statuses() == {200}
+    assert (await asyncio.to_thread(second.admin_call, "show_figures"))["now"]["memory_bytes"]
+    assert "cannot restart a cluster" in (await run_task(second, "restart"))[0]["text"]
+    await talk.end()
+
+
+async def test_a_node_waits_while_the_first_leader_creates_the_server(
+    tmp_path: Path, s3: S3Server
+) -> None:
+    """The database has the server's tables before the owner shares the server with other nodes."""
+    first, second, third, _ = await cluster(tmp_path, s3)
+    alone = {name: value for name, value in first.env.items() if "_CLUSTER_" not in name}
+    assert Server(first.data, **alone).start().stop() == 0
+    with pytest.raises(RuntimeError, match="no cluster yet"):
+        second.start()
+    assert second.stop() == 1
+
+    places = await PostgresSlotStore.open(first.env["HEARTH_STORAGE_METADATA"], 1)
+    voters, [place] = await places.read()
+    assert await places.take(place, 1, NodeAddress(*first.place), voters.n)
+    await places.close()
+    nodes = [second, third, first]
+    try:
+        for node in nodes:
+            await asyncio.to_thread(node.start)
+        await wait_connected(nodes)
+        assert await wait_for_leader(nodes) is first
+    finally:
+        for node in nodes:
+            if node.process is not None:
+                node.kill()

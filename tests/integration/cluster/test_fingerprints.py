@@ -1,0 +1,370 @@
+"""Events go on before a worker has compared all its copies with a new owner, and none leaks."""
+
+import asyncio
+from collections.abc import AsyncIterator
+from pathlib import Path
+
+import pytest
+
+from hearth.core.errors import ApiError
+from hearth.core.guilds.members import Member
+from hearth.core.messages.dms.models import Recipient
+from hearth.core.ports.errors import DatabaseUnavailableError
+from hearth.net.workers import follower, session_transfer, stale_state
+from hearth.runtime.aggregate import UNCONFIRMED
+from hearth.runtime.runtime import IDLE_TTL_S
+from tests.integration.support.followers import (
+    Follower,
+    InProcessCluster,
+    id_of,
+    in_process_cluster,
+    next_event,
+)
+from tests.integration.support.gateway import (
+    ANN,
+    BOB,
+    CAT,
+    GUILD_ID,
+    GatewayEnv,
+    MemoryClient,
+    received_statuses,
+)
+from tests.integration.workers.test_replica_reads import read
+from tests.support.harness import wait_until
+
+INVALID_SESSION = 9
+
+
+@pytest.fixture
+async def group(gateway_env: GatewayEnv, tmp_path: Path) -> AsyncIterator[InProcessCluster]:
+    async with in_process_cluster(gateway_env, tmp_path) as made:
+        yield made
+
+
+@pytest.fixture
+async def worker(group: InProcessCluster) -> Follower:
+    return await group.follower()
+
+
+@pytest.fixture
+async def chat(group: InProcessCluster) -> int:
+    """Return a private channel of Ann and Bob. No presence lets an owner load it."""
+    return id_of(await group.gateway_env.call("create_dm", ANN, {"recipient_id": str(BOB)}))
+
+
+async def busy_owner(group: InProcessCluster, worker: Follower) -> asyncio.Lock:
+    """Go on with an owner that loads nothing in the background until the lock is released."""
+    await group.replace_leader()
+    await group.owner._load_lock.acquire()
+    await worker.reconnect()
+    await worker.line.wait_synced()
+    return group.owner._load_lock
+
+
+async def away(*_: object, **__: object) -> None:
+    raise DatabaseUnavailableError("The database does not answer.", 1)
+
+
+async def rename(group: InProcessCluster) -> None:
+    await group.gateway_env.call("update_guild", ANN, {"name": "Other"}, guild_id=GUILD_ID)
+
+
+@pytest.mark.parametrize("owners", [1, 2])
+async def test_messages_do_not_wait_for_other_homes(
+    group: InProcessCluster, worker: Follower, chat: int, owners: int
+) -> None:
+    bob = await worker.connect(BOB)
+    for _ in range(owners):
+        await busy_owner(group, worker)
+    await group.say("one")
+    assert (await next_event(bob, "MESSAGE_CREATE"))["content"] == "one"
+    assert chat not in group.runtime.aggregates
+    assert worker.runtime.aggregates[chat].version == UNCONFIRMED
+    await group.say("two", chat)
+    assert (await next_event(bob, "MESSAGE_CREATE"))["content"] == "two"
+    assert INVALID_SESSION not in bob.ops()
+
+
+async def test_a_lost_permission_holds_for_the_first_message(
+    group: InProcessCluster, worker: Follower
+) -> None:
+    bob = await worker.connect(BOB)
+    await worker.cut()
+    nothing = {"permissions": "0"}
+    await group.gateway_env.call(
+        "update_guild_role", ANN, nothing, guild_id=GUILD_ID, role_id=GUILD_ID
+    )
+    await group.replace_leader()
+    await group.say("secret")
+    await worker.confirmed()
+    assert "MESSAGE_CREATE" not in bob.names()
+    assert INVALID_SESSION in bob.ops()
+
+
+@pytest.mark.parametrize("lost", ["kick", "deletion"])
+async def test_no_read_uses_an_unconfirmed_replica(
+    group: InProcessCluster, worker: Follower, lost: str
+) -> None:
+    await worker.runtime.load_aggregate(GUILD_ID)
+    await worker.cut()
+    if lost == "kick":
+        await group.gateway_env.call("delete_guild_member", ANN, guild_id=GUILD_ID, user_id=BOB)
+    else:
+        await group.gateway_env.call("delete_guild", ANN, guild_id=GUILD_ID)
+    await busy_owner(group, worker)
+    with pytest.raises(ApiError):
+        await read(worker.runtime, "list_guild_roles", guild_id=GUILD_ID)
+
+
+async def test_no_login_uses_an_unconfirmed_replica(
+    group: InProcessCluster, worker: Follower
+) -> None:
+    await worker.runtime.load_aggregate(GUILD_ID)
+    await worker.cut()
+    await rename(group)
+    await busy_owner(group, worker)
+    bob = MemoryClient(worker.gateway)
+    bob.say((2, {"token": f"token{BOB}", "properties": {}}))
+    assert "Other" in str((await next_event(bob, "READY"))["guilds"])
+
+
+@pytest.mark.parametrize("lost", ["nothing", "name", "deletion"])
+async def test_quiet_homes_are_compared_in_the_background(
+    group: InProcessCluster, worker: Follower, lost: str
+) -> None:
+    copy = await worker.runtime.load_aggregate(GUILD_ID)
+    await worker.cut()
+    if lost == "name":
+        await rename(group)
+    elif lost == "deletion":
+        await group.gateway_env.call("delete_guild", ANN, guild_id=GUILD_ID)
+    await group.replace_leader()
+    await worker.confirmed()
+    assert worker.runtime.aggregates.get(GUILD_ID) is (copy if lost == "nothing" else None)
+    assert group.owner.is_in_use(GUILD_ID) or lost != "nothing"
+
+
+async def test_a_lost_join_and_a_lost_name_arrive(
+    group: InProcessCluster, worker: Follower
+) -> None:
+    await group.gateway_env.guild(3000, CAT)
+    cat = await worker.connect(CAT)
+    await worker.runtime.load_aggregate(GUILD_ID)
+    await worker.cut()
+    await group.runtime.write([Member(guild_id=GUILD_ID, user_id=CAT, joined_at_ms=1)])
+    await group.gateway_env.call("update_my_user", BOB, {"global_name": "Robert"})
+    await group.gateway_env.call("delete_guild_member", ANN, guild_id=GUILD_ID, user_id=BOB)
+    await group.replace_leader()
+    await worker.confirmed()
+    assert (await next_event(cat, "GUILD_CREATE"))["id"] == str(GUILD_ID)
+    assert worker.runtime.user(BOB).global_name == "Robert"
+
+
+async def test_a_replica_outlasts_the_leader_forgetting_its_home(
+    group: InProcessCluster, worker: Follower, chat: int
+) -> None:
+    bob = await worker.connect(BOB)
+    await group.say("one", chat)
+    await next_event(bob, "MESSAGE_CREATE")
+    await worker.cut()
+    await wait_until(lambda: not group.owner.is_in_use(chat))
+    group.gateway_env.clock.seconds += IDLE_TTL_S + 1
+    group.runtime.evict_idle(group.owner.is_in_use)
+    assert chat not in group.runtime.aggregates
+    await group.say("two", chat)
+    await worker.confirmed()
+    assert (await next_event(bob, "MESSAGE_CREATE"))["content"] == "two"
+
+
+async def test_users_stay_online_while_the_leader_loads_guilds(
+    group: InProcessCluster, worker: Follower, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(stale_state, "OFFLINE_DELAY_S", 0.0)
+    await group.gateway_env.guild(3000, CAT)
+    await worker.runtime.load_aggregate(3000)
+    lost, bob = await group.follower(2), await worker.connect(BOB)
+    await lost.connect(ANN)
+    await wait_until(lambda: received_statuses(bob, ANN) == ["online"])
+    await lost.cut()
+    lock = await busy_owner(group, worker)
+    await wait_until(lambda: lock._waiters)
+    assert received_statuses(bob, ANN) == []
+    lock.release()
+    await wait_until(lambda: received_statuses(bob, ANN) == ["offline"])
+
+
+async def test_a_presence_of_the_new_leader_is_no_leftover(
+    group: InProcessCluster, worker: Follower, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(stale_state, "OFFLINE_DELAY_S", 0.0)
+    worker.line._resync.__self__._reaper._voice_grace_s = 0.5
+    await worker.connect(BOB)
+    await group.replace_leader()
+    await worker.confirmed()
+    await worker.line.tasks.wait("leftovers")
+    assert BOB in worker.runtime.aggregates[GUILD_ID].snapshot.presences
+
+
+@pytest.mark.parametrize("differs", [False, True])
+async def test_versions_with_other_fields_compare_whole_snapshots(
+    group: InProcessCluster,
+    worker: Follower,
+    chat: int,
+    monkeypatch: pytest.MonkeyPatch,
+    differs: bool,
+) -> None:
+    bob = await worker.connect(BOB)
+    await busy_owner(group, worker)
+    await worker.cut()
+    if differs:
+        await rename(group)
+    monkeypatch.setattr(follower, "fingerprint_format", lambda: b"other")
+    await busy_owner(group, worker)
+    assert worker.runtime.aggregates[chat].version == group.runtime.aggregates[chat].version
+    bob.take()
+    assert (INVALID_SESSION in bob.ops()) == differs
+
+
+async def test_a_replica_from_the_new_leader_needs_no_fingerprint(
+    group: InProcessCluster, worker: Follower
+) -> None:
+    compare, early = worker.line._resync, []
+
+    async def load_and_compare() -> None:
+        early.append(await worker.runtime.load_aggregate(GUILD_ID))
+        await compare()
+
+    worker.line.follow(load_and_compare)
+    await group.replace_leader()
+    await worker.confirmed()
+    assert early == [worker.runtime.aggregates.get(GUILD_ID)]
+
+
+@pytest.mark.parametrize("way", ["resume", "stop"])
+async def test_a_session_that_moves_early_gets_a_lost_join(
+    group: InProcessCluster, worker: Follower, way: str
+) -> None:
+    await group.gateway_env.guild(3000, CAT)
+    other, session = await group.follower(2), (await worker.connect(CAT)).session
+    await group.runtime.write([Member(guild_id=GUILD_ID, user_id=CAT, joined_at_ms=1)])
+    worker.line.wait_for_backlog = asyncio.Event().wait  # Its work in the background never begins.
+    await group.replace_leader()
+    await other.confirmed()
+    await worker.reconnect()
+    if way == "resume":
+        await other.line.transfers.fetch(session.id, session.token)
+    else:
+        await worker.line.transfers.hand_over_all(worker.line.hand_over)
+    assert {*other.gateway.sessions[session.id].guilds} == {3000, GUILD_ID}
+
+
+async def test_a_session_does_not_move_while_its_joins_cannot_be_checked(
+    group: InProcessCluster, worker: Follower, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    await group.gateway_env.guild(3000, CAT)
+    other, session = await group.follower(2), (await worker.connect(CAT)).session
+    await group.runtime.write([Member(guild_id=GUILD_ID, user_id=CAT, joined_at_ms=1)])
+    worker.line.wait_for_backlog = asyncio.Event().wait
+    await group.replace_leader()
+    await other.confirmed()
+    await worker.reconnect()
+    with monkeypatch.context() as patch:
+        patch.setattr(group.runtime.metadata, "memberships", away)
+        await other.line.transfers.fetch(session.id, session.token)
+    assert not other.gateway.sessions
+    await other.line.transfers.fetch(session.id, session.token)
+    assert {*other.gateway.sessions[session.id].guilds} == {3000, GUILD_ID}
+
+
+async def test_a_session_is_checked_after_a_takeover_in_the_middle_of_its_move(
+    group: InProcessCluster, worker: Follower
+) -> None:
+    await group.gateway_env.guild(3000, CAT)
+    other, session = await group.follower(2), (await worker.connect(CAT)).session
+    take = other.line.run_barrier
+
+    async def take_late(turn: session_transfer.TransferBarrier) -> bytes:
+        other.line.run_barrier = take
+        await group.runtime.write([Member(guild_id=GUILD_ID, user_id=CAT, joined_at_ms=1)])
+        await group.replace_leader()
+        await other.confirmed()
+        await worker.reconnect()
+        return await take(turn)
+
+    other.line.run_barrier, worker.line.wait_for_backlog = take_late, asyncio.Event().wait
+    await other.line.transfers.fetch(session.id, session.token)
+    assert {*other.gateway.sessions[session.id].guilds} == {3000, GUILD_ID}
+
+
+async def test_a_failed_check_keeps_no_other_session_from_leaving(
+    group: InProcessCluster, worker: Follower, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    other, ann = await group.follower(2), (await worker.connect(ANN)).session
+    await worker.connect(BOB)
+    worker.gateway.hub.unverified.users = {BOB}
+    monkeypatch.setattr(group.runtime.metadata, "memberships", away)
+    monkeypatch.setattr(session_transfer, "HANDOVER_TIMEOUT_S", -1.0)
+    await worker.line.transfers.hand_over_all(worker.line.hand_over)
+    assert [*other.gateway.sessions] == [ann.id]
+
+
+async def test_a_worker_gives_up_if_sessions_only_end(
+    group: InProcessCluster, worker: Follower, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(session_transfer, "BATCH_SIZE", 1)
+    await group.gateway_env.guild(3000, CAT)
+    sessions = [(await worker.connect(each)).session for each in (ANN, BOB, CAT)]
+
+    async def refuse_slowly(_: bytes) -> None:
+        worker.gateway.drop(sessions.pop())
+        group.gateway_env.clock.seconds += session_transfer.HANDOVER_TIMEOUT_S + 1
+        await away()
+
+    await worker.line.transfers.hand_over_all(refuse_slowly)
+    assert len(worker.gateway.sessions) == 2
+
+
+async def test_a_second_login_does_not_hide_a_lost_dm(
+    group: InProcessCluster, worker: Follower
+) -> None:
+    bob = await worker.connect(BOB)
+    await worker.cut()
+    await group.gateway_env.call("create_dm", ANN, {"recipient_id": str(BOB)})
+    await busy_owner(group, worker)
+    second = MemoryClient(worker.gateway)
+    second.say((2, {"token": f"token{BOB}", "properties": {}}))
+    await next_event(second, "READY")
+    await worker.confirmed()
+    bob.take()
+    assert INVALID_SESSION in bob.ops()
+    assert second.session.id in worker.gateway.sessions
+
+
+async def test_a_login_that_ends_an_older_session_keeps_its_dms(
+    group: InProcessCluster, worker: Follower, chat: int
+) -> None:
+    first = (await worker.connect(BOB)).session
+    await group.runtime.write([Recipient(channel_id=chat, user_id=BOB, joined_at_ms=1, open=True)])
+    await busy_owner(group, worker)
+    await wait_until(lambda: not worker.gateway.hub.unverified.users)
+    bob = MemoryClient(worker.gateway)
+    bob.say((2, {"token": f"token{BOB}", "properties": {}}))
+    await next_event(bob, "READY")
+    assert first.id not in worker.gateway.sessions
+    group.gateway_env.clock.seconds += IDLE_TTL_S + 1
+    worker.runtime.evict_idle(worker.gateway.is_in_use)
+    await group.say("later", chat)
+    assert (await next_event(bob, "MESSAGE_CREATE"))["content"] == "later"
+
+
+async def test_a_session_does_not_move_with_a_dm_that_it_has_lost(
+    group: InProcessCluster, worker: Follower, chat: int
+) -> None:
+    session = (await worker.connect(BOB)).session
+    await group.runtime.write([], [Recipient(channel_id=chat, user_id=BOB, joined_at_ms=1)])
+    await busy_owner(group, worker)
+    await wait_until(lambda: not worker.gateway.hub.unverified.users)
+    other = await group.follower(2)
+    await other.line.transfers.fetch(session.id, session.token)
+    assert not other.gateway.sessions
+    assert not worker.gateway.sessions

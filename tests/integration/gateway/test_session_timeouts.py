@@ -1,0 +1,458 @@
+"""Presences, timeouts and stored data of gateway sessions."""
+
+import asyncio
+import logging
+from contextlib import AsyncExitStack
+from typing import Any
+
+import pytest
+
+from hearth.core.operations import OPERATOR
+from hearth.core.permissions import P
+from hearth.net.gateway import connection as connection_module
+from hearth.net.gateway import session as session_module
+from hearth.net.gateway.connection import OFFLINE_DELAY_S
+from hearth.net.gateway.login_queue import BATCH_SIZE, BATCH_THRESHOLD, LoginQueue
+from hearth.net.gateway.pump import SESSIONS_PER_STEP
+from hearth.net.gateway.session import RESUME_TIMEOUT_S, STALL_TIMEOUT_S, LazyPayload
+from hearth.net.gateway.websocket.codec import Payload
+from tests.integration.support.gateway import (
+    ALL_INTENTS,
+    ANN,
+    BOB,
+    BOT,
+    CAT,
+    GUILD_ID,
+    OTHER_GUILD_ID,
+    TEXT,
+    CallBarrier,
+    GatewayEnv,
+    MemoryClient,
+    advance_time,
+    received_statuses,
+    token_of,
+)
+from tests.support.harness import WAIT_TIMEOUT_S, wait_until
+
+# Presence
+
+
+async def test_a_resumed_session_restores_its_status(gateway_env: GatewayEnv) -> None:
+    ann, bob = await gateway_env.connect("token11"), await gateway_env.connect("token12")
+    bob.say((3, {"status": "dnd", "activities": [{"name": "chess", "type": 0}]}))
+    await gateway_env.settle()
+    bob.take()
+    session = bob.session
+    bob.cut()
+    ann.take()
+    gateway_env.clock.seconds += OFFLINE_DELAY_S - 1
+    gateway_env.gateway.sweep()
+    await gateway_env.settle()
+    assert received_statuses(ann, BOB) == []
+    gateway_env.clock.seconds += 2
+    gateway_env.gateway.sweep()
+    gateway_env.gateway.sweep()
+    await gateway_env.settle()
+    assert received_statuses(ann, BOB) == ["offline"]
+    again = await gateway_env.resume("token12", session.id, bob.seq)
+    assert "RESUMED" in again.names()
+    assert received_statuses(ann, BOB) == ["dnd"]
+    snapshot = gateway_env.runtime.aggregates[GUILD_ID].snapshot
+    assert snapshot is not None
+    assert b"chess" in snapshot.presences[BOB].activities
+
+
+async def test_a_quick_resume_sends_no_presences(gateway_env: GatewayEnv) -> None:
+    ann, bob = await gateway_env.connect("token11"), await gateway_env.connect("token12")
+    bob.take()
+    ann.take()
+    session = bob.session
+    bob.cut()
+    await gateway_env.resume("token12", session.id, bob.seq)
+    assert received_statuses(ann, BOB) == []
+
+
+async def test_the_first_presence_comes_from_identify(gateway_env: GatewayEnv) -> None:
+    ann = await gateway_env.connect("token11")
+    ann.take()
+    bob = await gateway_env.connect("token12", presence={"status": "idle", "since": 1, "afk": True})
+    assert received_statuses(ann, BOB) == ["idle"]
+    bob.connection.gateway.drop(bob.session)
+    await gateway_env.settle()
+    assert received_statuses(ann, BOB) == ["offline"]
+    await gateway_env.connect("token12", presence={"status": "invisible"})
+    assert received_statuses(ann, BOB) == []
+
+
+async def test_new_members_appear_with_their_current_status(gateway_env: GatewayEnv) -> None:
+    ann = await gateway_env.connect("token11")
+    cat = await gateway_env.connect("token13", presence={"status": "idle"})
+    cat.take()
+    ann.take()
+    await gateway_env.call("join_guild", OPERATOR, {"user": "13"}, guild_id=GUILD_ID)
+    await gateway_env.settle()
+    assert cat.names() == ["GUILD_CREATE", "PRESENCE_UPDATE"]
+    assert received_statuses(ann, CAT) == ["idle"]
+
+
+# Timeouts
+
+
+async def test_a_session_can_be_resumed_for_five_minutes(gateway_env: GatewayEnv) -> None:
+    bob = await gateway_env.connect("token12")
+    bob.take()
+    session = bob.session
+    bob.cut()
+    advance_time(gateway_env, RESUME_TIMEOUT_S)
+    assert list(gateway_env.gateway.hub.detached) == [session]
+    advance_time(gateway_env, 1)
+    assert gateway_env.gateway.sessions == {}
+    assert gateway_env.gateway.hub.guilds == {}
+    again = await gateway_env.resume("token12", session.id, bob.seq)
+    assert again.ops() == [10, 9]
+    again.say((2, {"token": "token12", "properties": {}}))
+    await gateway_env.settle()
+    assert again.names()[0] == "READY"
+
+
+async def test_two_disconnected_sessions_are_kept_per_client_and_shard(
+    gateway_env: GatewayEnv,
+) -> None:
+    kinds: list[dict[str, Any]] = [
+        {"intents": 1, "shard": [0, 2]},
+        {"intents": 1, "shard": [1, 2]},
+        {"intents": 1, "properties": {"browser": "Discord iOS"}, "shard": [0, 2]},
+    ]
+    left: dict[int, list[str]] = {}
+    for number in range(3):
+        for kind, wish in enumerate(kinds):
+            bot = await gateway_env.connect("token21", **wish)
+            left.setdefault(kind, []).append(bot.session.id)
+            gateway_env.clock.seconds += 1
+            bot.cut()
+        assert number < 3
+    kept = set(gateway_env.gateway.sessions)
+    assert kept == {name for names in left.values() for name in names[1:]}
+
+
+async def test_a_connection_without_heartbeats_times_out(gateway_env: GatewayEnv) -> None:
+    bob = await gateway_env.connect("token12")
+    for _ in range(3):
+        advance_time(gateway_env, 40)
+        bob.say((1, None))
+    assert not bob.pipe.closing
+    advance_time(gateway_env, 80)
+    bob.take()
+    assert bob.code == 4009
+
+
+async def test_the_cleanup_does_not_block_the_event_loop(
+    gateway_env: GatewayEnv, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(connection_module, "SWEEP_SLICE_S", -1.0)
+    clients = [await gateway_env.connect("token12") for _ in range(16)]
+    gateway_env.clock.seconds += 200
+    gateway_env.gateway.sweep()
+    assert sum(client.pipe.closing for client in clients) == 1
+    await gateway_env.settle()
+    assert sum(client.pipe.closing for client in clients) == 2
+
+
+async def test_stalled_clients_are_disconnected_and_slow_ones_are_not(
+    gateway_env: GatewayEnv,
+) -> None:
+    bob = await gateway_env.connect("token12")
+    gateway_env.clock.seconds += STALL_TIMEOUT_S + 1
+    bob.pipe.held = 1000
+    bob.connection.pause_writing()
+    for _ in range(4):
+        advance_time(gateway_env)
+        bob.pipe.held -= 1
+        bob.say((1, None))
+        assert not bob.pipe.closing
+    advance_time(gateway_env, STALL_TIMEOUT_S + 18)
+    assert bob.pipe.closing
+    await gateway_env.settle()
+    assert len(gateway_env.gateway.hub.detached) == 1
+
+
+async def test_a_client_that_ignores_the_close_frame_is_disconnected(
+    gateway_env: GatewayEnv,
+) -> None:
+    bob = await gateway_env.connect("token12")
+    bob.pipe.held = 1000
+    bob.connection.close(4000)
+    advance_time(gateway_env)
+    assert list(gateway_env.gateway.connections) == [bob.connection]
+    advance_time(gateway_env, STALL_TIMEOUT_S + 16)
+    await gateway_env.settle()
+    assert gateway_env.gateway.connections == {}
+    advance_time(gateway_env, 32)
+
+
+async def test_a_session_with_too_many_unsent_events_ends(
+    gateway_env: GatewayEnv, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(session_module, "MAX_EVENTS", 3)
+    bob = await gateway_env.connect("token12")
+    bob.connection.pause_writing()
+    for _ in range(4):
+        await gateway_env.call("create_message", ANN, {"content": "x"}, channel_id=TEXT)
+    await gateway_env.settle()
+    assert bob.session.unsent == 4
+    advance_time(gateway_env)
+    await gateway_env.settle()
+    assert bob.pipe.closing
+    advance_time(gateway_env)
+    assert gateway_env.gateway.sessions == {}
+
+
+async def test_resuming_a_session_with_lost_events_is_rejected(
+    gateway_env: GatewayEnv, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    bob = await gateway_env.connect("token12")
+    bob.take()
+    for _ in range(5):
+        await gateway_env.call("create_message", ANN, {"content": "x"}, channel_id=TEXT)
+    await gateway_env.settle()
+    session, seq = bob.session, bob.seq
+    bob.cut()
+    monkeypatch.setattr(session_module, "MAX_EVENTS", 2)
+    advance_time(gateway_env)
+    again = await gateway_env.resume("token12", session.id, seq)
+    assert again.ops() == [10, 9]
+    assert session.id not in gateway_env.gateway.sessions
+
+
+# The hub
+
+
+async def test_an_event_that_fails_ends_only_one_session(
+    gateway_env: GatewayEnv, caplog: pytest.LogCaptureFixture
+) -> None:
+    ann, bob = await gateway_env.connect("token11"), await gateway_env.connect("token12")
+    ann.take()
+    bob.take()
+
+    def broken() -> Payload:
+        raise LookupError
+
+    with caplog.at_level(logging.CRITICAL):
+        gateway_env.gateway.hub.send(bob.session, LazyPayload(broken))
+        await gateway_env.call("create_message", ANN, {"content": "x"}, channel_id=TEXT)
+        await gateway_env.settle()
+    assert "MESSAGE_CREATE" in ann.names()
+    assert bob.ops() == [10, 9]
+    assert bob.connection.session is None
+
+
+async def test_sending_to_many_sessions_does_not_block_the_event_loop(
+    gateway_env: GatewayEnv,
+) -> None:
+    clients = [await gateway_env.connect("token12") for _ in range(SESSIONS_PER_STEP + 4)]
+    for client in clients:
+        client.take()
+    still, loop = gateway_env.clock.now, asyncio.get_running_loop()
+
+    def ticking() -> float:
+        gateway_env.clock.seconds += 1.0
+        return still()
+
+    gateway_env.clock.now = ticking
+    try:
+        gateway_env.gateway.hub.send(clients[0].session, Payload.from_json("A", b"{}"))
+        for client in clients:
+            gateway_env.gateway.hub.send(client.session, Payload.from_json("B", b"{}"))
+        written: list[bool] = []
+        loop.call_soon(lambda: written.extend(bool(client.pipe.written) for client in clients))
+        loop.call_soon(
+            gateway_env.gateway.hub.send, clients[-1].session, Payload.from_json("C", b"{}")
+        )
+        await gateway_env.settle()
+        assert written == [True] * SESSIONS_PER_STEP + [False] * 4
+    finally:
+        gateway_env.clock.now = still
+    assert clients[0].names() == ["A", "B"]
+    assert [client.names() for client in clients[1:-1]] == [["B"]] * (len(clients) - 2)
+    assert clients[-1].names() == ["B", "C"]
+
+
+async def test_no_events_follow_an_invalid_session(gateway_env: GatewayEnv) -> None:
+    bob = await gateway_env.connect("token12")
+    bob.take()
+    session = bob.session
+    gateway_env.gateway.hub.send(session, Payload.from_json("TEST", b"{}"))
+    gateway_env.gateway.invalidate(session)
+    await gateway_env.settle()
+    assert bob.names() == []
+    assert bob.others[-1] == {"op": 9, "d": False, "s": None, "t": None}
+
+
+async def test_losing_access_to_a_channel_hides_its_new_fields(gateway_env: GatewayEnv) -> None:
+    bob = await gateway_env.connect("token12")
+    bob.take()
+    hidden = [{"id": str(GUILD_ID), "type": 0, "deny": str(P.VIEW_CHANNEL)}]
+    body = {"name": "secret", "topic": "of mods", "permission_overwrites": hidden}
+    await gateway_env.call("update_channel", ANN, body, channel_id=TEXT)
+    await gateway_env.settle()
+    ((name, channel),) = bob.take()
+    assert (name, channel["name"], channel["topic"]) == ("CHANNEL_DELETE", "text", None)
+    assert channel["permission_overwrites"] == []
+
+
+async def test_a_bot_reads_its_mentions_but_not_the_original_messages(
+    gateway_env: GatewayEnv,
+) -> None:
+    bot = await gateway_env.connect("token21", intents=1 << 9)
+    bot.take()
+    first = await gateway_env.call("create_message", ANN, {"content": "private"}, channel_id=TEXT)
+    reply = {"content": f"<@{BOT}>", "message_reference": {"message_id": first.id}}
+    second = await gateway_env.call("create_message", BOB, reply, channel_id=TEXT)
+    third = {"content": "no", "message_reference": {"message_id": second.id}}
+    await gateway_env.call("create_message", ANN, third, channel_id=TEXT)
+    await gateway_env.settle()
+    told = [(d["content"], d.get("referenced_message", {}).get("content")) for _, d in bot.take()]
+    assert told == [("", None), (f"<@{BOT}>", ""), ("", f"<@{BOT}>")]
+
+
+async def test_only_the_right_shard_gets_a_new_guild(gateway_env: GatewayEnv) -> None:
+    await gateway_env.guild(1 << 22, ANN)
+    own = await gateway_env.connect("token21", intents=1, shard=[1, 2])
+    other = await gateway_env.connect("token21", intents=1, shard=[0, 2])
+    assert own.take()[0][1]["shard"] == [1, 2]
+    other.take()
+    await gateway_env.call("join_bot", OPERATOR, {"user": "21"}, guild_id=1 << 22)
+    await gateway_env.settle()
+    assert own.names() == ["GUILD_CREATE"]
+    assert other.names() == []
+
+
+async def test_the_large_threshold_of_a_session_is_respected(gateway_env: GatewayEnv) -> None:
+    people = range(100, 160)
+    for user_id in people:
+        await gateway_env.create_user(user_id)
+    await gateway_env.guild(5000, ANN, [BOT, *people])
+    await gateway_env.guild(6000, ANN, people)
+    for threshold, large in ((50, True), (250, False)):
+        bot = await gateway_env.connect("token21", intents=ALL_INTENTS, large_threshold=threshold)
+        guilds = {d["id"]: d for t, d in bot.take() if t == "GUILD_CREATE"}
+        await gateway_env.call("join_bot", OPERATOR, {"user": "21"}, guild_id=6000)
+        await gateway_env.settle()
+        guilds |= {d["id"]: d for t, d in bot.take() if t == "GUILD_CREATE"}
+        for guild_id in ("5000", "6000"):
+            assert guilds[guild_id]["large"] is large
+            assert guilds[guild_id]["member_count"] == 62
+            assert (len(guilds[guild_id]["members"]) == 62) is not large
+        await gateway_env.call("delete_guild_member", ANN, guild_id=6000, user_id=BOT)
+        bot.goodbye(1000)
+
+
+async def test_loaded_guilds_in_use_are_not_unloaded(gateway_env: GatewayEnv) -> None:
+    runtime, in_use = gateway_env.runtime, gateway_env.gateway.hub.guilds.__contains__
+    bob = await gateway_env.connect("token12")
+    await runtime.load_aggregate(OTHER_GUILD_ID)
+    turn = runtime.user_aggregate(ANN).call_state
+    turn.calls += 1
+    gateway_env.clock.seconds += 3600
+    assert runtime.evict_idle(in_use) == 1
+    assert set(runtime.aggregates) == {GUILD_ID, ANN, BOB}
+    turn.calls -= 1
+    bob.goodbye(1000)
+    await gateway_env.settle()
+    gateway_env.clock.seconds += 3600
+    assert runtime.evict_idle(in_use) == 3
+    assert runtime.aggregates == {}
+
+
+async def test_a_reloaded_guild_continues_its_commit_numbers(gateway_env: GatewayEnv) -> None:
+    home = await gateway_env.runtime.load_aggregate(GUILD_ID)
+    await gateway_env.call("create_message", ANN, {"content": "x"}, channel_id=TEXT)
+    assert home.version == 1
+    gateway_env.clock.seconds += 3600
+    gateway_env.runtime.evict_idle(lambda key: False)
+    assert (await gateway_env.runtime.load_aggregate(GUILD_ID)).version == 1
+
+
+async def test_unknown_guilds_are_not_kept_in_memory(gateway_env: GatewayEnv) -> None:
+    assert (await gateway_env.runtime.load_aggregate(77)).snapshot is None
+    assert 77 not in gateway_env.runtime.aggregates
+
+
+def identifying(gateway_env: GatewayEnv, *user_ids: int) -> list[MemoryClient]:
+    """Return clients that have just sent IDENTIFY."""
+    clients = [MemoryClient(gateway_env.gateway) for _ in user_ids]
+    for client, user_id in zip(clients, user_ids, strict=True):
+        client.say((2, {"token": f"token{user_id}", "properties": {}}))
+    return clients
+
+
+async def test_log_ins_wait_while_the_presences_of_earlier_ones_are_due(
+    gateway_env: GatewayEnv,
+) -> None:
+    gateway_env.gateway.login_queue = LoginQueue(1, slot_timeout_s=3600)
+    gate = CallBarrier(gateway_env, "audiences")
+    identifying(gateway_env, BOB)
+    await gate.reached.wait()
+    ann, cat = identifying(gateway_env, ANN, CAT)
+    await wait_until(lambda: CAT in gateway_env.gateway.login_queue._users)
+    await gateway_env.runtime.save([], delete=[token_of(CAT)])
+    assert len(gateway_env.gateway.sessions) == 1
+    gate.open()
+    await gateway_env.settle()
+    assert ann.names()[0] == "READY"
+    assert (cat.names(), cat.code) == ([], 4004)
+
+
+@pytest.mark.parametrize(("most", "hold_s"), [(2, 3600), (1, 0.01)], ids=["one each", "timeout"])
+async def test_one_user_cannot_stop_other_log_ins(
+    gateway_env: GatewayEnv, most: int, hold_s: float
+) -> None:
+    gateway_env.gateway.login_queue = LoginQueue(most, hold_s)
+    gate = CallBarrier(gateway_env, "audiences")
+    async with asyncio.timeout(WAIT_TIMEOUT_S):
+        identifying(gateway_env, BOB, BOB, BOB)
+        await wait_until(lambda: len(gateway_env.gateway.sessions) == 3)
+        (ann,) = identifying(gateway_env, ANN)
+        await wait_until(lambda: ann.connection.session)
+    gate.open()
+    await gateway_env.settle()
+
+
+@pytest.mark.parametrize(
+    ("count", "gather_s"), [(BATCH_SIZE, 3600), (2, 0.2)], ids=["full", "timeout"]
+)
+async def test_log_ins_of_a_crowd_begin_together(
+    gateway_env: GatewayEnv, count: int, gather_s: float
+) -> None:
+    logins = gateway_env.gateway.login_queue = LoginQueue(batch_delay_s=gather_s)
+    async with AsyncExitStack() as others, asyncio.timeout(WAIT_TIMEOUT_S):
+        for user_id in range(BATCH_THRESHOLD):
+            await logins.wait_for_batch()  # So few do not wait.
+            await others.enter_async_context(logins.slot(user_id))
+        waiting = [asyncio.create_task(logins.wait_for_batch()) for _ in range(count - 1)]
+        for _ in range(10):
+            await asyncio.sleep(0)
+        assert not any(each.done() for each in waiting)
+        (ann,) = identifying(gateway_env, ANN)
+        await asyncio.gather(*waiting)
+        await wait_until(lambda: ann.connection.session)
+    await gateway_env.settle()
+
+
+# Answers and events
+
+
+async def test_the_answers_of_a_batch_go_before_its_events(gateway_env: GatewayEnv) -> None:
+    bob = await gateway_env.connect("token12")
+    bob.take()
+
+    async def post(content: str) -> int:
+        """Return how many bytes the reader has when the answer is ready."""
+        await gateway_env.call("create_message", ANN, {"content": content}, channel_id=TEXT)
+        return len(bob.pipe.written)
+
+    assert await post("alone") > 0
+    bob.take()
+    assert await asyncio.gather(*map(post, "abc")) == [0, 0, 0]
+    await gateway_env.settle()
+    assert [d["content"] for _, d in bob.take()] == ["a", "b", "c"]

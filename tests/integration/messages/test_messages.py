@@ -1,0 +1,478 @@
+"""Messages over HTTP: parameters, limits, refusals, events and reply fields."""
+
+from typing import Any
+
+import pytest
+
+from hearth.core.events.base import Intent
+from hearth.core.permissions import P
+from tests.integration.conftest import GuildEnv
+from tests.support.harness import ALL_INTENTS, ApiResponse
+
+
+async def send(guild_env: GuildEnv, **body: Any) -> ApiResponse:
+    """Send a message as ann, who has all permissions."""
+    return await guild_env.ann.post(f"/channels/{guild_env.channel}/messages", body)
+
+
+async def allow(guild_env: GuildEnv, **bits: int) -> None:
+    """Set the overwrite of @everyone in the channel."""
+    path = f"/channels/{guild_env.channel}/permissions/{guild_env.guild}"
+    answer = await guild_env.ann.put(path, {"type": 0, **bits})
+    assert answer.status == 204, answer.body
+
+
+async def marker(guild_env: GuildEnv) -> str:
+    """Send a message that marks the end of the events to check."""
+    return (await guild_env.say(guild_env.ann, "marker"))["id"]
+
+
+async def test_every_field_of_a_message_can_be_set(guild_env: GuildEnv) -> None:
+    gateway = await guild_env.bob.connect()
+    answer = await send(guild_env, content="hello", nonce="n1", tts=False, flags=1 << 12)
+    body = answer.body
+    author = {"id": str(guild_env.ann.id), "username": guild_env.ann.name}
+    assert author.items() <= body.pop("author").items()
+    assert body.pop("timestamp").endswith("+00:00")
+    message_id = body.pop("id")
+    assert body == {
+        "type": 0,
+        "channel_id": str(guild_env.channel),
+        "content": "hello",
+        "edited_timestamp": None,
+        "tts": False,
+        "mention_everyone": False,
+        "mentions": [],
+        "mention_roles": [],
+        "embeds": [],
+        "attachments": [],
+        "components": [],
+        "pinned": False,
+        "flags": 1 << 12,
+        "nonce": "n1",
+    }
+    told = await gateway.event("MESSAGE_CREATE")
+    assert told["id"] == message_id
+    assert told["guild_id"] == str(guild_env.guild)
+    assert told["member"]["roles"] == []
+    assert "user" not in told["member"]
+    assert body.items() <= told.items()
+    read = (await guild_env.ann.get(f"/channels/{guild_env.channel}/messages/{message_id}")).body
+    assert read.keys() == {*body, "id", "author", "timestamp"} - {"nonce"}
+
+
+async def test_content_is_trimmed(guild_env: GuildEnv) -> None:
+    assert (await send(guild_env, content="\n  a  b \n")).body["content"] == "a  b"
+
+
+@pytest.mark.parametrize("body", [{}, {"content": ""}, {"content": " \n\t"}, {"embeds": []}])
+async def test_empty_messages_are_rejected(guild_env: GuildEnv, body: dict[str, Any]) -> None:
+    answer = await send(guild_env, **body)
+    assert (answer.status, answer.code) == (400, 50006)
+
+
+async def test_content_has_up_to_2000_characters(guild_env: GuildEnv) -> None:
+    # A code point counts as one character, regardless of its size in bytes.
+    assert (await send(guild_env, content="🔥" * 2000)).status == 200
+    assert (await send(guild_env, content="🔥" * 2001)).code == 50035
+
+
+async def test_nonces_are_validated(guild_env: GuildEnv) -> None:
+    for nonce in ("x" * 25, 123456789012345678):
+        assert (await send(guild_env, content="x", nonce=nonce)).body["nonce"] == nonce
+    assert "nonce" not in (await send(guild_env, content="x")).body
+    for wrong in ("x" * 26, 1.5, [1]):
+        assert (await send(guild_env, content="x", nonce=wrong)).code == 50035
+
+
+async def test_repeating_an_enforced_nonce_creates_no_second_message(guild_env: GuildEnv) -> None:
+    one = await send(guild_env, content="one", nonce="n", enforce_nonce=True)
+    two = await send(guild_env, content="two", nonce="n", enforce_nonce=True)
+    assert one.body["id"] == two.body["id"]
+    assert two.body["content"] == "one"
+    # Another user's nonce, or a nonce without `enforce_nonce`, creates a new message.
+    other = await guild_env.bob.post(
+        f"/channels/{guild_env.channel}/messages",
+        {"content": "x", "nonce": "n", "enforce_nonce": True},
+    )
+    third = await send(guild_env, content="three", nonce="n")
+    assert len({one.body["id"], other.body["id"], third.body["id"]}) == 3
+
+
+async def test_tts_and_embeds_need_a_permission(guild_env: GuildEnv) -> None:
+    path = f"/channels/{guild_env.channel}/messages"
+    assert (await guild_env.bob.post(path, {"content": "x", "tts": True})).code == 50013
+    await allow(guild_env, allow=P.SEND_TTS_MESSAGES, deny=P.EMBED_LINKS)
+    assert (await guild_env.bob.post(path, {"content": "x", "tts": True})).body["tts"] is True
+    embed = {"title": "x"}
+    assert (await guild_env.bob.post(path, {"embeds": [embed]})).code == 50013
+    assert (await send(guild_env, embeds=[embed])).status == 200
+
+
+async def test_messages_can_contain_embeds(guild_env: GuildEnv) -> None:
+    embed = {
+        "title": " title ",
+        "description": "text",
+        "url": "https://example.org/x",
+        "color": 0x3366FF,
+        "timestamp": "2026-01-02T03:04:05Z",
+        "author": {"name": "a", "url": "https://example.org", "icon_url": "https://example.org/a"},
+        "footer": {"text": "f", "icon_url": "https://example.org/f"},
+        "image": {"url": "https://example.org/i"},
+        "thumbnail": {"url": "https://example.org/t"},
+        "fields": [{"name": "n", "value": "v", "inline": True}, {"name": "m", "value": "w"}],
+    }
+    shown = (await send(guild_env, embeds=[embed])).body["embeds"]
+    wanted = {
+        **embed,
+        "type": "rich",
+        "title": "title",
+        "timestamp": "2026-01-02T03:04:05.000000+00:00",
+        "fields": [
+            {"name": "n", "value": "v", "inline": True},
+            {"name": "m", "value": "w", "inline": False},
+        ],
+    }
+    assert shown == [wanted]
+
+
+@pytest.mark.parametrize(
+    ("embeds", "where"),
+    [
+        ([{"title": "x"}] * 11, "embeds"),
+        ([{"title": "x" * 257}], "title"),
+        ([{"description": "x" * 4097}], "description"),
+        ([{"description": "x" * 3000}] * 3, "embeds"),
+        ([{"title": "x", "fields": [{"name": "n", "value": "v"}] * 26}], "fields"),
+        ([{"title": "x", "color": 1 << 24}], "color"),
+        ([{"title": "x", "url": "ftp://example.org"}], "url"),
+        ([{}], "embeds"),
+    ],
+)
+async def test_embeds_outside_the_limits_are_rejected(
+    guild_env: GuildEnv, embeds: list[Any], where: str
+) -> None:
+    answer = await send(guild_env, embeds=embeds)
+    assert (answer.status, answer.code) == (400, 50035)
+    assert where in str(answer.body["errors"])
+
+
+async def test_categories_accept_no_messages(guild_env: GuildEnv) -> None:
+    made = (
+        await guild_env.ann.post(f"/guilds/{guild_env.guild}/channels", {"name": "c", "type": 4})
+    ).body
+    for path, body in (("messages", {"content": "x"}), ("typing", None)):
+        answer = await guild_env.ann.post(f"/channels/{made['id']}/{path}", body)
+        assert (answer.status, answer.code) == (400, 50008)
+
+
+async def test_voice_channels_accept_messages(guild_env: GuildEnv) -> None:
+    made = (
+        await guild_env.ann.post(f"/guilds/{guild_env.guild}/channels", {"name": "v", "type": 2})
+    ).body
+    answer = await guild_env.ann.post(f"/channels/{made['id']}/messages", {"content": "x"})
+    assert answer.status == 200
+
+
+# Replies and mentions
+
+
+async def test_a_reply_contains_the_original_message(guild_env: GuildEnv) -> None:
+    first = await guild_env.say(guild_env.bob, "first")
+    await guild_env.bob.connect()
+    reply = (await send(guild_env, content="x", message_reference={"message_id": first["id"]})).body
+    assert reply["type"] == 19
+    assert reply["message_reference"] == {
+        "type": 0,
+        "channel_id": str(guild_env.channel),
+        "guild_id": str(guild_env.guild),
+        "message_id": first["id"],
+    }
+    assert reply["referenced_message"]["content"] == "first"
+    assert "referenced_message" not in reply["referenced_message"]
+    assert [mention["id"] for mention in reply["mentions"]] == [str(guild_env.bob.id)]
+    told = await guild_env.bob.event("MESSAGE_CREATE")
+    assert told["referenced_message"]["id"] == first["id"]
+    assert told["mentions"][0]["member"]["roles"] == []
+    # The field is null for a deleted message, and missing if there never was one.
+    await guild_env.bob.delete(f"/channels/{guild_env.channel}/messages/{first['id']}")
+    read = (await guild_env.ann.get(f"/channels/{guild_env.channel}/messages/{reply['id']}")).body
+    assert read["referenced_message"] is None
+    assert "referenced_message" not in first
+
+
+async def test_invalid_replies_are_rejected(guild_env: GuildEnv) -> None:
+    gone = {"message_id": "5"}
+    answer = await send(guild_env, content="x", message_reference=gone)
+    assert (answer.status, answer.code) == (400, 50035)
+    assert answer.body["errors"]["message_reference"]["_errors"]
+    plain = await send(
+        guild_env, content="x", message_reference={**gone, "fail_if_not_exists": False}
+    )
+    assert (plain.status, plain.body["type"]) == (200, 0)
+    assert "message_reference" not in plain.body
+    other = (await guild_env.ann.post(f"/guilds/{guild_env.guild}/channels", {"name": "o"})).body[
+        "id"
+    ]
+    first = await guild_env.say(guild_env.ann, "x")
+    answer = await guild_env.ann.post(
+        f"/channels/{other}/messages",
+        {"content": "x", "message_reference": {"message_id": first["id"], "channel_id": "5"}},
+    )
+    assert answer.code == 50035
+    await guild_env.ann.put(f"/channels/{guild_env.channel}/messages/pins/{first['id']}")
+    pinned = (await guild_env.ann.get(f"/channels/{guild_env.channel}/messages?limit=1")).body[0]
+    assert pinned["type"] == 6
+    answer = await send(guild_env, content="x", message_reference={"message_id": pinned["id"]})
+    assert answer.body["errors"]["message_reference"]["_errors"][0]["code"] == (
+        "REPLIES_CANNOT_REFERENCE_SYSTEM_MESSAGE"
+    )
+    await allow(guild_env, deny=P.READ_MESSAGE_HISTORY)
+    answer = await guild_env.bob.post(
+        f"/channels/{guild_env.channel}/messages",
+        {"content": "x", "message_reference": {"message_id": first["id"]}},
+    )
+    assert (answer.status, answer.code) == (400, 160002)
+
+
+async def test_mentions_are_listed_in_the_message(guild_env: GuildEnv) -> None:
+    roles = f"/guilds/{guild_env.guild}/roles"
+    role = (await guild_env.ann.post(roles, {"name": "r", "mentionable": True})).body["id"]
+    closed = (await guild_env.ann.post(roles, {"name": "s"})).body["id"]
+    content = f"<@{guild_env.bob.id}> <@!{guild_env.ann.id}> <@&{role}> <@&{closed}> @everyone <@5> `<@1>`"
+    mine = (await send(guild_env, content=content)).body
+    assert [mention["id"] for mention in mine["mentions"]] == [
+        str(guild_env.bob.id),
+        str(guild_env.ann.id),
+    ]
+    assert mine["mention_roles"] == [role, closed]
+    assert mine["mention_everyone"] is True
+    theirs = await guild_env.say(guild_env.bob, content)
+    assert theirs["mention_roles"] == [role]
+    assert theirs["mention_everyone"] is False
+    none = (await send(guild_env, content=content, allowed_mentions={"parse": []})).body
+    assert (none["mentions"], none["mention_roles"], none["mention_everyone"]) == ([], [], False)
+    some = {"parse": ["roles"], "users": [str(guild_env.bob.id)]}
+    some = (await send(guild_env, content=content, allowed_mentions=some)).body
+    assert [mention["id"] for mention in some["mentions"]] == [str(guild_env.bob.id)]
+    assert (some["mention_roles"], some["mention_everyone"]) == ([role, closed], False)
+    both = {"parse": ["users"], "users": [str(guild_env.bob.id)]}
+    assert (await send(guild_env, content="x", allowed_mentions=both)).code == 50035
+
+
+async def test_a_mention_counts_at_once_for_somebody_who_logs_in(guild_env: GuildEnv) -> None:
+    """Mentions are counted in rounds of a second, but READY waits for none of them."""
+    path = f"/channels/{guild_env.channel}/messages"
+    for _ in range(5):
+        await guild_env.ann.post(path, {"content": f"<@{guild_env.bob.id}>"})
+    gateway = await guild_env.bob.connect()
+    ready = next(d for _, name, d in gateway.dispatches if name == "READY")
+    (entry,) = [e for e in ready["read_state"]["entries"] if e["id"] == str(guild_env.channel)]
+    assert entry["mention_count"] == 5
+
+
+async def test_allowed_mentions_apply_to_replies(guild_env: GuildEnv) -> None:
+    first = await guild_env.say(guild_env.bob, "x")
+    reference = {"message_id": first["id"]}
+    quiet = {"parse": [], "replied_user": False}
+    reply = await send(guild_env, content="x", message_reference=reference, allowed_mentions=quiet)
+    assert reply.body["mentions"] == []
+    loud = {"parse": [], "replied_user": True}
+    reply = await send(guild_env, content="x", message_reference=reference, allowed_mentions=loud)
+    assert [mention["id"] for mention in reply.body["mentions"]] == [str(guild_env.bob.id)]
+
+
+# Unsupported fields
+
+
+@pytest.mark.parametrize(
+    ("name", "value"),
+    [
+        ("shared_client_theme", {"colors": ["ff0000"]}),
+    ],
+)
+async def test_unsupported_fields_are_rejected_by_name(
+    guild_env: GuildEnv, name: str, value: Any
+) -> None:
+    answer = await send(guild_env, content="x", **{name: value})
+    assert (answer.status, answer.code) == (403, 40006)
+    assert list(answer.body["errors"]) == [name]
+    empty = await send(
+        guild_env, content="x", attachments=[], components=[], sticker_ids=[], poll=None
+    )
+    assert empty.status == 200
+
+
+# Reading
+
+
+async def test_messages_are_read_in_pages(guild_env: GuildEnv) -> None:
+    ids = [(await guild_env.say(guild_env.ann, str(n)))["id"] for n in range(7)]
+    path = f"/channels/{guild_env.channel}/messages"
+
+    async def page(query: str) -> list[str]:
+        return [str(ids.index(each["id"])) for each in (await guild_env.ann.get(path + query)).body]
+
+    assert await page("") == list("6543210")
+    assert await page("?limit=2") == list("65")
+    assert await page(f"?limit=2&before={ids[3]}") == list("21")
+    # With `after`, the page has the oldest messages after that ID, still sorted newest first.
+    assert await page(f"?limit=2&after={ids[3]}") == list("54")
+    # Both parameters cannot be combined: `after` wins.
+    assert await page(f"?limit=2&after={ids[3]}&before={ids[0]}") == list("54")
+    assert await page(f"?limit=3&around={ids[3]}") == list("432")
+    assert await page(f"?limit=1&around={ids[3]}") == ["3"]
+    assert await page(f"?around={ids[0]}") == list("6543210")
+    for limit in ("0", "101", "x"):
+        assert (await guild_env.ann.get(f"{path}?limit={limit}")).code == 50035
+
+
+async def test_history_needs_its_permission(guild_env: GuildEnv) -> None:
+    message = await guild_env.say(guild_env.ann, "x")
+    await allow(guild_env, deny=P.READ_MESSAGE_HISTORY)
+    path = f"/channels/{guild_env.channel}/messages"
+    assert (await guild_env.bob.get(path)).body == []
+    assert (await guild_env.bob.get(f"{path}/{message['id']}")).code == 50013
+    assert (await guild_env.ann.get(f"{path}/5")).code == 10008
+
+
+# Editing
+
+
+async def test_editing_a_message(guild_env: GuildEnv) -> None:
+    first = await guild_env.say(guild_env.bob, f"<@{guild_env.ann.id}>")
+    await guild_env.ann.connect()
+    path = f"/channels/{guild_env.channel}/messages/{first['id']}"
+    edited = (await guild_env.bob.patch(path, {"content": " new "})).body
+    assert edited["content"] == "new"
+    assert edited["mentions"] == []
+    assert edited["timestamp"] == first["timestamp"]
+    assert edited["edited_timestamp"] > edited["timestamp"]
+    told = await guild_env.ann.event("MESSAGE_UPDATE")
+    assert told["guild_id"] == str(guild_env.guild)
+    assert "member" in told
+    assert edited.items() <= told.items()
+    embeds = (await guild_env.bob.patch(path, {"embeds": [{"title": "x"}]})).body
+    assert (embeds["content"], len(embeds["embeds"])) == ("new", 1)
+    only = (await guild_env.bob.patch(path, {"content": None})).body
+    assert (only["content"], len(only["embeds"])) == ("", 1)
+    assert (await guild_env.bob.patch(path, {"embeds": None})).code == 50006
+    assert (await guild_env.bob.patch(path, {"content": "x" * 2001})).code == 50035
+
+
+async def test_an_edit_without_changes_sends_no_event(guild_env: GuildEnv) -> None:
+    first = await guild_env.say(guild_env.bob, "x")
+    gateway = await guild_env.ann.connect()
+    path = f"/channels/{guild_env.channel}/messages/{first['id']}"
+    for body in ({}, {"flags": 0}):
+        same = (await guild_env.bob.patch(path, body)).body
+        assert (same["content"], same["edited_timestamp"]) == ("x", None)
+    await marker(guild_env)
+    await gateway.event("MESSAGE_CREATE")
+    assert "MESSAGE_UPDATE" not in gateway.names()
+
+
+async def test_members_can_edit_only_their_own_messages(guild_env: GuildEnv) -> None:
+    first = await guild_env.say(guild_env.bob, "x")
+    path = f"/channels/{guild_env.channel}/messages/{first['id']}"
+    assert (await guild_env.ann.patch(path, {"content": "y"})).code == 50005
+    assert (await guild_env.ann.patch(path, {"embeds": []})).code == 50005
+    hidden = (await guild_env.ann.patch(path, {"flags": 4})).body
+    assert (hidden["flags"], hidden["edited_timestamp"]) == (4, None)
+    cat = guild_env.member("cat")
+    assert (await cat.patch(path, {"flags": 0})).code == 50013
+    assert (await guild_env.bob.patch(path, {"flags": 0})).body["flags"] == 0
+    gone = f"/channels/{guild_env.channel}/messages/5"
+    assert (await guild_env.bob.patch(gone, {"content": "y"})).code == 10008
+
+
+# Deleting
+
+
+async def test_deleting_a_message(guild_env: GuildEnv) -> None:
+    mine, theirs = await guild_env.say(guild_env.bob, "x"), await guild_env.say(guild_env.bob, "y")
+    gateway = await guild_env.ann.connect()
+    path = f"/channels/{guild_env.channel}/messages/"
+    assert (await guild_env.bob.delete(path + mine["id"])).status == 204
+    told = await gateway.event("MESSAGE_DELETE")
+    assert told == {
+        "id": mine["id"],
+        "channel_id": str(guild_env.channel),
+        "guild_id": str(guild_env.guild),
+    }
+    # Only deleting another user's message adds an audit log entry.
+    assert "GUILD_AUDIT_LOG_ENTRY_CREATE" not in gateway.names()
+    headers = {"X-Audit-Log-Reason": "spam"}
+    assert (await guild_env.ann.delete(path + theirs["id"], headers=headers)).status == 204
+    entry = await gateway.event("GUILD_AUDIT_LOG_ENTRY_CREATE")
+    assert entry["action_type"] == 72
+    assert entry["user_id"] == str(guild_env.ann.id)
+    assert entry["target_id"] == str(guild_env.bob.id)
+    assert entry["options"] == {"channel_id": str(guild_env.channel), "count": "1"}
+    assert entry["reason"] == "spam"
+    assert (await guild_env.ann.delete(path + theirs["id"])).code == 10008
+    assert (await guild_env.ann.get(path + theirs["id"])).code == 10008
+
+
+# Slow mode, message content intent, acknowledgements
+
+
+async def test_slow_mode_does_not_apply_to_bots_and_members_who_bypass_it(
+    guild_env: GuildEnv,
+) -> None:
+    await guild_env.ann.patch(f"/channels/{guild_env.channel}", {"rate_limit_per_user": 60})
+    bot = guild_env.bot()
+    for who in (guild_env.ann, guild_env.ann, bot, bot, guild_env.bob):
+        await guild_env.say(who, "x")
+    answer = await guild_env.bob.post(f"/channels/{guild_env.channel}/messages", {"content": "x"})
+    assert answer.code == 20016
+    await allow(guild_env, allow=P.MANAGE_MESSAGES | P.MANAGE_CHANNELS)
+    answer = await guild_env.bob.post(f"/channels/{guild_env.channel}/messages", {"content": "x"})
+    assert answer.code == 20016
+    await allow(guild_env, allow=P.BYPASS_SLOWMODE)
+    await guild_env.say(guild_env.bob, "x")
+
+
+async def test_bots_without_the_intent_get_no_message_content(guild_env: GuildEnv) -> None:
+    bot = guild_env.bot()
+    gateway = await bot.connect(intents=ALL_INTENTS & ~Intent.MESSAGE_CONTENT)
+    embeds = [{"title": "secret"}]
+    first = (await send(guild_env, content="secret", embeds=embeds)).body
+    told = await gateway.event("MESSAGE_CREATE")
+    assert (told["content"], told["embeds"], told["author"]["id"]) == (
+        "",
+        [],
+        str(guild_env.ann.id),
+    )
+    await send(guild_env, content=f"<@{bot.id}> look")
+    assert (await gateway.event("MESSAGE_CREATE"))["content"] == f"<@{bot.id}> look"
+    await guild_env.say(bot, "mine")
+    assert (await gateway.event("MESSAGE_CREATE"))["content"] == "mine"
+    # A reply that mentions the bot does not reveal the original message.
+    reference = {"message_id": first["id"]}
+    await send(guild_env, content=f"<@{bot.id}> this", message_reference=reference)
+    told = await gateway.event("MESSAGE_CREATE")
+    assert told["content"] == f"<@{bot.id}> this"
+    assert told["referenced_message"]["content"] == ""
+
+
+async def test_messages_can_be_acknowledged(guild_env: GuildEnv) -> None:
+    message = await guild_env.say(guild_env.ann, f"<@{guild_env.bob.id}>")
+    own_session = await guild_env.bob.connect()
+    answer = await guild_env.bob.post(
+        f"/channels/{guild_env.channel}/messages/{message['id']}/ack", {}
+    )
+    assert (answer.status, answer.body) == (200, {"token": None})
+    told = await own_session.event("MESSAGE_ACK")
+    assert (told["channel_id"], told["message_id"]) == (str(guild_env.channel), message["id"])
+    bot = guild_env.bot()
+    answer = await bot.post(f"/channels/{guild_env.channel}/messages/{message['id']}/ack", {})
+    assert answer.code == 20001
+
+
+async def test_typing_is_announced(guild_env: GuildEnv) -> None:
+    await guild_env.bob.connect()
+    answer = await guild_env.ann.post(f"/channels/{guild_env.channel}/typing")
+    assert answer.status == 204
+    told = await guild_env.bob.event("TYPING_START")
+    assert told["user_id"] == str(guild_env.ann.id)

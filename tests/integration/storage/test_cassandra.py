@@ -1,0 +1,349 @@
+"""A real server with its messages in Cassandra: failures, lost disks, moves and refusals."""
+
+import asyncio
+import json
+import random
+import secrets
+import shutil
+import signal
+import time
+from collections.abc import AsyncIterator, Iterator
+from contextlib import closing
+from pathlib import Path
+from typing import Any
+
+import aiohttp
+import pytest
+
+from hearth.store.cassandra import keyspace
+from hearth.store.cassandra.connection import CassandraConnection
+from hearth.store.cassandra.url import parse_cassandra_url
+from tests.conformance.tcp_proxy import TcpProxy
+from tests.support.cli import hearth
+from tests.support.harness import Client, Server, poll_until, wait_until
+from tests.support.services import cassandra
+from tests.support.services.coturn import free_port
+from tests.support.sizes import size
+
+pytestmark = pytest.mark.slow
+
+AWAY = 503
+WITHIN_S = 60.0
+"""Maximum time until messages are stored again."""
+
+
+@pytest.fixture
+def server(tmp_path: Path) -> Iterator[Server]:
+    running = Server(tmp_path / "data", HEARTH_STORAGE_MESSAGES=cassandra.reset_keyspace()).start()
+    yield running
+    if running.process is not None:
+        running.kill()
+
+
+@pytest.fixture
+async def ann(server: Server) -> AsyncIterator[Client]:
+    client = server.create_user("ann")
+    yield client
+    await client.close()
+
+
+async def contents(client: Client, channel: int) -> list[str]:
+    """Return the texts of the newest messages, the oldest first."""
+    page = await client.get(f"/channels/{channel}/messages?limit=100")
+    return [each["content"] for each in reversed(page.body)]
+
+
+async def test_messages_survive_the_loss_of_the_disk(server: Server, ann: Client) -> None:
+    _, channel = server.guild("Den", "ann")
+    place = f"/channels/{channel}/messages"
+    first = (await ann.post(place, {"content": "one"})).body["id"]
+    second = (await ann.post(place, {"content": "two"})).body["id"]
+    assert (await ann.patch(f"{place}/{first}", {"content": "edited"})).status == 200
+    assert (await ann.put(f"{place}/{first}/reactions/\N{SEEDLING}/@me")).status == 204
+    assert (await ann.put(f"{place}/pins/{second}")).status == 204
+    before = (await ann.get(place)).body
+    server.kill()
+    shutil.rmtree(server.data / "messages")
+    server.start()
+    assert (await ann.get(place)).body == before
+    assert (await ann.post(place, {"content": "three"})).status == 200
+
+
+async def test_messages_are_rejected_while_cassandra_is_away(tmp_path: Path) -> None:
+    """Reading goes on meanwhile. Later, messages are stored again without a restart."""
+    async with TcpProxy(cassandra.port()) as tcp_proxy:
+        address = cassandra.reset_keyspace().replace(str(tcp_proxy.far), str(tcp_proxy.near))
+        server = await asyncio.to_thread(
+            Server(
+                tmp_path / "data", HEARTH_STORAGE_MESSAGES=address, HEARTH_SERVER_WORKERS="2"
+            ).start
+        )
+        ann = await asyncio.to_thread(server.create_user, "ann")
+        _, channel = await asyncio.to_thread(server.guild, "Den", "ann")
+        place = f"/channels/{channel}/messages"
+        kept = [(await ann.post(place, {"content": "before"})).body["id"]]
+        tcp_proxy.cut()
+        refused = await asyncio.gather(*(ann.post(place, {"content": "no"}) for _ in range(5)))
+        assert {(each.status, each.code) for each in refused} == {(AWAY, 130000)}
+        assert int(refused[0].headers["Retry-After"]) == refused[0].body["retry_after"] > 0
+        assert refused[0].body["reason"] == "messages away"
+        assert (await ann.delete(f"{place}/{kept[0]}")).status == AWAY
+        assert [each["id"] for each in (await ann.get(place)).body] == kept
+        # Another server could not do more, so a proxy must not take this one away.
+        async with aiohttp.ClientSession() as http:
+            async with http.get(f"{server.url}/readyz") as ready:
+                assert ready.status == 200
+            async with http.get(f"{server.url}/metrics") as metrics:
+                assert '\nhearth_storage_away{data="messages"} 1\n' in await metrics.text()
+
+        tcp_proxy.reconnect()
+
+        async def stored() -> bool:
+            answer = await ann.post(place, {"content": "after"})
+            assert answer.status in (200, AWAY)
+            kept.extend([answer.body["id"]] if answer.status == 200 else [])
+            return answer.status == 200
+
+        async with asyncio.timeout(WITHIN_S):
+            await poll_until(stored)
+        # A new copy has the same messages, and none of those that were refused.
+        await asyncio.to_thread(server.kill)
+        # The workers end a moment after their launcher.
+        await wait_until(lambda: not cassandra.is_listening(server.port, server.host))
+        shutil.rmtree(server.data / "messages")
+        await asyncio.to_thread(server.start)
+        assert [each["id"] for each in (await ann.get(place)).body] == kept[::-1]
+        assert await contents(ann, channel) == ["before", "after"]
+        await ann.close()
+        assert await asyncio.to_thread(server.stop) == 0
+
+    # Without Cassandra, a start waits. It can be stopped meanwhile.
+    starting = asyncio.create_task(asyncio.to_thread(server.start))
+    await wait_until(lambda: "storage server setting=storage.messages" in server.log.read_text())
+    assert server.process is not None
+    server.process.send_signal(signal.SIGTERM)
+    with pytest.raises(RuntimeError, match="no ready line"):
+        await starting
+    assert await asyncio.to_thread(server.stop) == 0
+
+
+@pytest.mark.parametrize("seed", range(size(1, 2)))
+async def test_kills_lose_and_double_no_message(server: Server, ann: Client, seed: int) -> None:
+    """People repeat a message with its nonce until it is acknowledged, as clients do."""
+    chance = random.Random(seed)
+    guild, channel = server.guild("Den", "ann")
+    people = [ann, *(server.create_user(f"p{number}") for number in range(3))]
+    for who in people[1:]:
+        server.join(guild, who.name)
+    place = f"/channels/{channel}/messages"
+    acknowledged: dict[str, list[int]] = {}
+    done = False
+
+    async def write(who: Client) -> None:
+        number, told = 0, True
+        while not done or not told:
+            content, nonce = f"{who.name} {number}", f"{who.name}-{number}"
+            body, told = {"content": content, "nonce": nonce, "enforce_nonce": True}, False
+            try:
+                answer = await who.post(place, body)
+            except aiohttp.ClientError:
+                await asyncio.sleep(0.05)  # The server starts again.
+                continue
+            if answer.status == 200:
+                acknowledged.setdefault(who.name, []).append(int(answer.body["id"]))
+                number, told = number + 1, True
+
+    writers = [asyncio.create_task(write(who)) for who in people]
+    for _ in range(3):
+        count = sum(map(len, acknowledged.values())) + chance.randint(20, 60)
+        while sum(map(len, acknowledged.values())) < count:  # noqa: ASYNC110
+            await asyncio.sleep(0.01)
+        await asyncio.to_thread(server.kill)
+        if chance.random() < 0.5:
+            shutil.rmtree(server.data / "messages")
+        await asyncio.to_thread(server.start)
+    done = True
+    await asyncio.gather(*writers)
+    found: list[dict[str, Any]] = []
+    while page := (
+        await ann.get(f"{place}?limit=100&after={found[-1]['id'] if found else 1}")
+    ).body:
+        found += page[::-1]
+    for who in people:
+        own = [
+            (int(each["id"]), each["content"])
+            for each in found
+            if each["author"]["id"] == str(who.id)
+        ]
+        assert [content for _, content in own] == [f"{who.name} {n}" for n in range(len(own))]
+        assert [id for id, _ in own] == acknowledged[who.name]
+    for who in people[1:]:
+        await who.close()
+    await asyncio.to_thread(server.stop)
+    done_check = hearth(
+        "admin", "--data", server.data, "check", HEARTH_STORAGE_MESSAGES=cassandra.address()
+    )
+    assert done_check.stdout == "All is well.\n", done_check
+
+
+def on_cassandra(*words: str | Path, url: str = "") -> str:
+    """Run a command that must succeed."""
+    done = hearth(*words, **({"HEARTH_STORAGE_MESSAGES": url} if url else {}))
+    assert done.returncode == 0, done
+    return done.stdout
+
+
+def refusal(data: Path, url: str | None) -> str:
+    """Return why a server does not start."""
+    env = {} if url is None else {"HEARTH_STORAGE_MESSAGES": url}
+    done = hearth("serve", "--data", data, "--listen", "127.0.0.1:0", **env)
+    assert (done.returncode, done.stdout) == (1, ""), done
+    assert "secret" not in done.stderr
+    assert "Traceback" not in done.stderr
+    return done.stderr
+
+
+async def test_messages_move_there_and_back(tmp_path: Path) -> None:
+    url = cassandra.reset_keyspace()
+    data = tmp_path / "data"
+    server = Server(data).start()
+    ann = server.create_user("ann")
+    _, channel = server.guild("Den", "ann")
+    place = f"/channels/{channel}/messages"
+    for number in range(5):
+        message = (await ann.post(place, {"content": str(number), "nonce": f"n{number}"})).body
+    await ann.put(f"{place}/{message['id']}/reactions/\N{SEEDLING}/@me")
+    await ann.delete(f"{place}/{(await ann.get(place)).body[-1]['id']}")
+    backup = tmp_path / "backup"
+    on_cassandra("admin", "--data", data, "backup", backup)
+    server.stop()
+    assert "hearth messages copy" in refusal(data, url)
+    there = on_cassandra("messages", "copy", "--to", "cassandra", "--data", data, url=url)
+    assert "4 messages copied. Hash of the content: " in there
+    assert "are in Cassandra already" in on_cassandra(
+        "messages", "copy", "--to", url, "--data", data
+    )
+    assert "Name the keyspace" in refusal(data, None)
+
+    before = ["1", "2", "3", "4"]
+    server.env["HEARTH_STORAGE_MESSAGES"] = url
+    server.start()
+    assert (await contents(ann, channel))[-4:] == before
+    assert (await ann.post(place, {"content": "5"})).status == 200
+    server.stop()
+    shutil.rmtree(data / "messages")
+    back = on_cassandra("messages", "copy", "--to", "disk", "--data", data, url=url)
+    assert "5 messages copied" in back
+    del server.env["HEARTH_STORAGE_MESSAGES"]
+    server.start()
+    assert (await contents(ann, channel))[-5:] == [*before, "5"]
+    assert on_cassandra("admin", "--data", data, "check") == "All is well.\n"
+    server.stop()
+
+    # A cluster that has lost messages is noticed, and this disk still has them.
+    on_cassandra("messages", "copy", "--to", url, "--data", data)
+    cassandra.shared_connection().all("DELETE FROM {}.changes WHERE part = 0")
+    assert "This disk has them" in refusal(data, url)
+    again = on_cassandra("messages", "copy", "--to", "disk", "--data", data, url=url)
+    assert again.split()[:2] == back.split()[:2]
+    assert again.partition("content: ")[2] == back.partition("content: ")[2]
+
+    # The keyspace can be filled again: by a restore, which copies the messages too.
+    restored = tmp_path / "restored"
+    on_cassandra("admin", "--data", restored, "restore", backup, url=url)
+    shutil.rmtree(restored / "messages")
+    server.data, server.env["HEARTH_STORAGE_MESSAGES"] = restored, url
+    server.start()
+    assert (await contents(ann, channel))[-4:] == before
+    await ann.close()
+    server.stop()
+
+
+def test_an_old_version_is_a_fault(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(keyspace, "MIN_VERSION", 99)
+    with closing(CassandraConnection(parse_cassandra_url(cassandra.reset_keyspace()))) as line:
+        [(text, todo)] = keyspace.find_keyspace_problems(line)
+    assert text.endswith("and Hearth needs 99.0.")
+    assert "change messages in section [storage]" in todo
+
+
+def test_a_keyspace_that_cannot_be_used_stops_the_start(server: Server, tmp_path: Path) -> None:
+    own = server.env["HEARTH_STORAGE_MESSAGES"]
+    server.stop()
+    new = tmp_path / "new"
+    assert "Another data directory belongs to" in refusal(new, own)
+    keyspace = own.rpartition("/")[2]
+    assert "CREATE KEYSPACE none WITH replication" in refusal(new, own.replace(keyspace, "none"))
+    unreachable = refusal(new, "cassandra://a:secret@127.0.0.1:1/hearth")
+    assert "on 127.0.0.1, port 1. Check that Cassandra runs" in unreachable
+    assert "such as %40 for @" in refusal(new, "cassandra://a:secret@b@127.0.0.1/hearth/x")
+    assert not (new / "messages.cassandra").exists()
+    lost = tmp_path / "lost"
+    lost.mkdir(0o700)
+    for name in ("key", "messages.cassandra"):
+        shutil.copy(server.data / name, lost)
+    assert "metadata.db is empty or missing, but there are messages" in refusal(lost, own)
+
+
+@pytest.mark.timeout(300)
+def test_a_wrong_password_stops_the_start(tmp_path: Path) -> None:
+    cassandra.require_programs()
+    port, host = free_port(), "127.0.0.1"
+    more = "authenticator: PasswordAuthenticator\n"
+    node = cassandra.start_node(tmp_path, host, port, free_port(), [host], more)
+    try:
+        while not cassandra.is_listening(port):
+            assert node.poll() is None, (tmp_path / "output").read_text()
+            time.sleep(0.1)
+        for who in ("cassandra:secret@", ""):
+            said = refusal(tmp_path / "data", f"cassandra://{who}{host}:{port}/hearth")
+            assert "Compare the user and the password" in said
+    finally:
+        node.kill()
+        node.wait()
+
+
+async def test_a_directory_that_was_replaced_does_not_start(server: Server, ann: Client) -> None:
+    """Its metadata lack the newer channels, whose messages would be deleted."""
+    own, old = server.env["HEARTH_STORAGE_MESSAGES"], server.data
+    guild, _ = server.guild("Den", "ann")
+    server.stop()
+    server.data = old.with_name("new")
+    shutil.copytree(old, server.data)
+    server.start()
+    made = (await ann.post(f"/guilds/{guild}/channels", {"name": "new"})).body["id"]
+    assert (await ann.post(f"/channels/{made}/messages", {"content": "hello"})).status == 200
+    server.stop()
+    assert "Another data directory has taken over the messages" in refusal(old, own)
+    server.start()
+    assert await contents(ann, made) == ["hello"]
+
+
+def test_the_doctor_explains_the_keyspace(server: Server) -> None:
+    from hearth.store.cassandra.connection import CassandraConnection
+    from hearth.store.cassandra.url import KeyspaceLocation
+
+    def look(url: str) -> tuple[int, dict[str, Any]]:
+        done = hearth(
+            "doctor", "messages", "--data", server.data, "--json", HEARTH_STORAGE_MESSAGES=url
+        )
+        found = json.loads(done.stdout)["findings"]
+        return done.returncode, {each["subject"]: each["state"] for each in found}
+
+    own = server.env["HEARTH_STORAGE_MESSAGES"]
+    code, found = look(own)
+    assert (code, found["copies"], found["owner"]) == (0, "warning", "ok")
+    assert look(own.replace(own.rpartition("/")[2], "none"))[1]["keyspace"] == "trouble"
+    line = CassandraConnection(
+        KeyspaceLocation(("127.0.0.1",), f"t{secrets.token_hex(6)}", cassandra.port())
+    )
+    line.execute_ddl(
+        "CREATE KEYSPACE {} WITH replication ="
+        " {{'class': 'SimpleStrategy', 'replication_factor': 3}}"
+    )
+    try:
+        assert look(f"{own.rpartition('/')[0]}/{line.location.keyspace}")[1]["copies"] == "trouble"
+    finally:
+        line.execute_ddl("DROP KEYSPACE {}")
+        line.close()
+    assert look("cassandra://127.0.0.1:1/hearth") == (1, {"connection": "trouble"})

@@ -1,0 +1,88 @@
+"""Starts with a storage server that does not answer: at a changed address, and at a known one."""
+
+import asyncio
+import json
+import signal
+from contextlib import suppress
+from urllib.parse import urlsplit
+
+import pytest
+
+from hearth.store.known_addresses import ADDRESSES_FILE
+from tests.support.cli import hearth
+from tests.support.cluster.nodes import cluster, wait_connected
+from tests.support.harness import Server, reserve_port, wait_until
+from tests.support.services import cassandra, postgres
+from tests.support.services.s3 import SECRET, S3Server, settings
+
+pytestmark = pytest.mark.slow
+
+SETTINGS = "metadata", "messages", "s3_endpoint"
+
+
+@pytest.fixture(scope="module", params=["server", "node"])
+def used(
+    request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory, s3: S3Server
+) -> Server:
+    """Return a server or a node that has run with all three storage servers."""
+    folder = tmp_path_factory.mktemp("addresses")
+    if request.param == "node":
+        [made] = asyncio.run(cluster(folder, s3, count=1, voters=1))
+        made.env["HEARTH_CLUSTER_NODES"] = made.env["HEARTH_CLUSTER_ADDRESS"]
+        asyncio.run(wait_connected([made.start()]))
+    else:
+        made = Server(
+            folder / "data",
+            HEARTH_STORAGE_METADATA=postgres.server().create(),
+            HEARTH_STORAGE_MESSAGES=cassandra.reset_keyspace(),
+            **settings(s3.place()),
+        ).start()
+    assert made.stop() == 0
+    return made
+
+
+def mistyped(server: Server, setting: str) -> dict[str, str]:
+    """Return the settings of a server with a port at which nothing listens."""
+    name = f"HEARTH_STORAGE_{setting.upper()}"
+    address = server.env[name]
+    return server.env | {name: address.replace(f":{urlsplit(address).port}", f":{reserve_port()}")}
+
+
+@pytest.mark.parametrize("setting", SETTINGS)
+def test_a_changed_address_must_answer(used: Server, setting: str) -> None:
+    noted = (used.data / ADDRESSES_FILE).read_text()
+    env = mistyped(used, setting)
+    done = hearth("serve", "--data", used.data, "--listen", "127.0.0.1:0", **env)
+    assert done.returncode == 1
+    assert f"Error: {setting} in section [storage] has changed since it last worked" in done.stderr
+    assert "Traceback" not in done.stderr
+    assert (used.data / ADDRESSES_FILE).read_text() == noted
+    for password in (":secret", SECRET):
+        assert password not in noted + done.stderr
+
+
+async def test_a_directory_of_an_earlier_version_waits(used: Server) -> None:
+    """It has no note. The next start that works writes one."""
+    noted, own = (used.data / ADDRESSES_FILE).read_text(), used.env
+    (used.data / ADDRESSES_FILE).unlink()
+    used.env = mistyped(used, "metadata")
+    starting = asyncio.create_task(asyncio.to_thread(used.start))
+    line = "waiting for a storage server setting=storage.metadata"
+    await wait_until(lambda: line in used.log.read_text())
+    assert used.process is not None
+    used.process.send_signal(signal.SIGTERM)
+    with suppress(RuntimeError):  # There is no ready line.
+        await starting
+    await asyncio.to_thread(used.stop)
+    used.env = own
+    await asyncio.to_thread(used.start)
+    assert await asyncio.to_thread(used.stop) == 0
+    assert json.loads((used.data / ADDRESSES_FILE).read_text()) == json.loads(noted)
+
+
+def test_a_changed_address_that_answers_is_noted(used: Server) -> None:
+    before = json.loads((used.data / ADDRESSES_FILE).read_text())
+    used.env["HEARTH_STORAGE_METADATA"] += "?connect_timeout=4&password=secret"
+    assert used.start().stop() == 0
+    after = json.loads((used.data / ADDRESSES_FILE).read_text())
+    assert after == before | {"metadata": f"{before['metadata']}?connect_timeout=4"}

@@ -1,0 +1,76 @@
+"""This version takes over from the real program of an earlier one: its backups and its cluster."""
+
+import asyncio
+import subprocess
+import sys
+from contextlib import AsyncExitStack
+from pathlib import Path
+
+import pytest
+
+from tests.support import earlier_versions
+from tests.support.cli import hearth
+from tests.support.cluster.nodes import cluster, retry_at_leader, wait_connected, wait_for_leader
+from tests.support.cluster.outages import kill, start_all
+from tests.support.earlier_versions import FILES, TEXTS, history
+from tests.support.harness import Server
+from tests.support.paths import ROOT
+from tests.support.services.s3 import S3Server
+
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
+
+
+@pytest.fixture(scope="module")
+def previous(tmp_path_factory: pytest.TempPathFactory) -> tuple[str, ...]:
+    """The prefix that runs the previous version."""
+    return earlier_versions.check_out(
+        earlier_versions.COMMITS[-1], tmp_path_factory.mktemp("previous") / "code"
+    )
+
+
+async def test_a_backup_is_restored(tmp_path: Path, previous: tuple[str, ...]) -> None:
+    old, new = Server(tmp_path / "old"), Server(tmp_path / "new")
+    old.prefix = previous
+    lived = await earlier_versions.populate(old.start())
+    backup = sys.executable, "-m", "hearth", "admin", "backup", tmp_path / "backup"
+    await asyncio.to_thread(subprocess.run, [*previous, *backup, "--data", old.data], check=True)
+    assert old.stop() == 0
+    done = hearth("admin", "restore", tmp_path / "backup", "--data", new.data)
+    assert done.returncode == 0, done.stderr
+    assert await history(new.start(), lived) == [*TEXTS, *FILES]
+    assert new.admin_call("check_storage")["faults"] == []
+    assert new.stop() == 0
+
+
+@pytest.mark.parametrize("order", ["owner last", "owner first"])
+async def test_a_cluster_upgrades_node_by_node(
+    tmp_path: Path, s3: S3Server, previous: tuple[str, ...], order: str
+) -> None:
+    """The cluster takes a message after each step, and each node has all of them in the end."""
+    nodes = await cluster(tmp_path, s3, count=3)
+    async with AsyncExitStack() as stack:
+        for node in nodes:
+            node.prefix = previous
+            stack.callback(kill, node)
+        await start_all(nodes)
+        first = await wait_for_leader(nodes)
+        lived = await earlier_versions.populate(first)
+        bot, path = (
+            earlier_versions.bot_client(first, lived),
+            f"/channels/{lived['channel']}/messages",
+        )
+        stack.push_async_callback(bot.close)
+        expected = [*TEXTS, *FILES]
+        for node in sorted(nodes, key=lambda each: each is first, reverse=order == "owner first"):
+            assert await asyncio.to_thread(node.stop) == 0
+            node.install(ROOT)
+            await asyncio.to_thread(node.start)
+            message = {"content": node.host, "nonce": node.host, "enforce_nonce": True}
+            await retry_at_leader(bot, nodes, "POST", path, json=message)
+            expected.append(node.host)
+        await start_all(nodes)
+        await wait_connected(nodes)
+        for node in nodes:
+            assert await history(node, lived) == expected
+            assert "Traceback" not in node.log.read_text()
+        assert (await wait_for_leader(nodes)).admin_call("check_storage")["faults"] == []

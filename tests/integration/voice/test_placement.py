@@ -1,0 +1,94 @@
+"""Rooms of a cluster on a test clock: old rights, tokens that wait, and adopted voice states."""
+
+import asyncio
+
+import pytest
+from msgspec.structs import replace
+
+from hearth.actions.voice.participants import collect_voice_states
+from hearth.core.voice.placement import ADOPTION_WINDOW_S, TICK_INTERVAL_S, VoiceNode
+from hearth.net.voice.dispatch import call_as_system
+from hearth.net.voice.heartbeat import LEADER_TIMEOUT_S, VoiceNodeHeartbeat
+from hearth.net.voice.placement import RoomPlacer
+from hearth.sfu.room import Peer
+from tests.integration.support.gateway import ANN, BOB, GUILD_ID
+from tests.integration.voice.test_connections import TALK, VoiceEnv
+from tests.integration.voice.test_connections import voice_env as voice_env
+
+HERE = VoiceNode(id="here", name="here", address=("127.0.0.1", 1), region="west")
+
+
+class Rooms:
+    """An owner that places rooms, and the node `HERE`."""
+
+    def __init__(self, voice_env: VoiceEnv) -> None:
+        self.voice_env, self.runtime = voice_env, voice_env.gateway_env.runtime
+        voice_env.door.node = HERE.id
+        self.placing = RoomPlacer(self.runtime, "owner")
+        self.heartbeat = VoiceNodeHeartbeat(voice_env.door, HERE, lambda: asyncio.sleep(0))
+
+    async def run(self, seconds: float, beating: VoiceNode = HERE) -> None:
+        """Let time pass for the owner, which hears one node."""
+        for _ in range(int(seconds / TICK_INTERVAL_S)):
+            await call_as_system(self.runtime, "hear_voice_node", beating)
+            self.placing.tick()
+        await self.voice_env.gateway_env.settle()
+
+
+@pytest.fixture
+def rooms(voice_env: VoiceEnv) -> Rooms:
+    return Rooms(voice_env)
+
+
+async def test_rooms_are_silent_while_their_node_hears_no_leader(
+    voice_env: VoiceEnv, rooms: Rooms
+) -> None:
+    await rooms.heartbeat.send()
+    seat, line = await voice_env.enter(
+        await voice_env.join(await voice_env.gateway_env.connect(f"token{BOB}"))
+    )
+    assert isinstance(seat.peer, Peer)
+    for seconds, allowed in ((LEADER_TIMEOUT_S - 1, True), (2, False)):
+        voice_env.gateway_env.clock.seconds += seconds
+        rooms.heartbeat.check()
+        assert any(seat.peer.permissions) is allowed
+    await rooms.heartbeat.send()
+    assert seat.peer.permissions.audio_in
+    assert line.code is None
+
+
+async def test_the_token_comes_once_a_node_carries_voice(voice_env: VoiceEnv, rooms: Rooms) -> None:
+    bob = await voice_env.gateway_env.connect(f"token{BOB}")
+    wish = await voice_env.join(bob)
+    assert not wish.token
+    await rooms.run(TICK_INTERVAL_S)
+    await voice_env.enter(replace(wish, token=dict(bob.take())["VOICE_SERVER_UPDATE"]["token"]))
+
+
+async def test_a_node_cannot_end_a_stay_that_has_moved(voice_env: VoiceEnv, rooms: Rooms) -> None:
+    await rooms.run(TICK_INTERVAL_S)
+    seat, line = await voice_env.enter(
+        await voice_env.join(await voice_env.gateway_env.connect(f"token{BOB}"))
+    )
+    await rooms.run(2, replace(HERE, id="there", name="there"))
+    assert line.code == 4014
+    for node, places in (("here", {BOB: TALK}), ("there", {})):
+        at = {"home_id": GUILD_ID, "user_id": BOB, "session_id": seat.session_id, "node": node}
+        await call_as_system(rooms.runtime, "leave_voice", **at)
+        await voice_env.wait(61)
+        assert voice_env.places == places
+
+
+async def test_adopted_users_need_access_and_a_gateway_session(
+    voice_env: VoiceEnv, rooms: Rooms
+) -> None:
+    await rooms.run(TICK_INTERVAL_S)
+    await voice_env.join(await voice_env.gateway_env.connect(f"token{BOB}"))
+    [kept] = collect_voice_states(rooms.runtime)
+    stranger = GUILD_ID + 99
+    kept.states = [replace(kept.states[0], user_id=i, session="lost") for i in (ANN, BOB, stranger)]
+    await call_as_system(rooms.runtime, "adopt_voice", kept, home_id=GUILD_ID)
+    await rooms.run(TICK_INTERVAL_S)
+    assert voice_env.places == {ANN: TALK, BOB: TALK}
+    await rooms.run(ADOPTION_WINDOW_S)
+    assert voice_env.places == {BOB: TALK}

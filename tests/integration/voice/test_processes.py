@@ -1,0 +1,124 @@
+"""A separate voice process: it crashes during a call, and text chat continues."""
+
+import os
+import signal
+from collections.abc import AsyncIterator, Iterator
+from typing import Any
+
+import aiohttp
+import pytest
+
+from hearth.net.voice.protocol import DISCONNECTED
+from tests.integration.conftest import GuildEnv
+from tests.integration.voice.test_gateway import VoiceGuild, connect_peer, open_voice_guild
+from tests.support.harness import Server, is_running, poll_until, wait_until
+
+
+@pytest.fixture(scope="module")
+def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
+    """Start a server whose media runs in a separate process."""
+    data = tmp_path_factory.mktemp("server") / "data"
+    running = Server(data, HEARTH_VOICE_PROCESSES="1").start()
+    yield running
+    if running.process is not None:
+        assert running.stop() == 0
+
+
+@pytest.fixture
+async def talk(guild_env: GuildEnv) -> AsyncIterator[VoiceGuild]:
+    """Create a guild with a voice channel."""
+    async with open_voice_guild(guild_env) as made:
+        yield made
+
+
+def carrier(server: Server) -> dict[str, Any]:
+    """Return the state of the voice process."""
+    (voice,) = server.admin_call("show_stats")["voice"]
+    return voice
+
+
+async def test_calls_reconnect_after_a_crash_of_the_voice_process(
+    talk: VoiceGuild, server: Server
+) -> None:
+    bot = await talk.inside()
+    person, browser = await connect_peer(talk)
+    await browser_hears(bot, browser, b"before")
+    assert (person.ready["ip"], person.ready["port"]) == ("127.0.0.1", server.port)
+    before = carrier(server)
+    assert before["pid"] not in (0, server.process and server.process.pid)
+    os.kill(before["pid"], signal.SIGKILL)
+    # Text chat continues at once, and all participants are asked to connect again.
+    await talk.guild_env.say(talk.guild_env.ann, "still here")
+    assert await bot.closed() == DISCONNECTED
+    assert await person.closed() == DISCONNECTED
+    state = await talk.guild_env.ann.get(
+        f"/guilds/{talk.guild_env.guild}/voice-states/{bot.client.id}"
+    )
+    assert state.body["channel_id"] == str(talk.channel)
+    for each in (bot, person):
+        each.server = await each.client.event("VOICE_SERVER_UPDATE")
+    assert bot.udp is not None
+    bot.udp.close()
+    bot.udp = None
+    await bot.connect()
+    again, anew = await connect_peer(talk, again=person)
+    assert again.ready["port"] == server.port
+    await browser_hears(bot, anew, b"after")
+    await talk.member(bot, mute=True)
+    third = await talk.inside()
+    bot.send(b"muted")
+    await browser_hears(third, anew, b"mark")
+    assert not any(b"muted" in each.payloads for each in anew.received.values())
+
+    async def counted() -> bool:
+        """The process reports its number of participants regularly."""
+        now = carrier(server)
+        return (now["pid"] != before["pid"], now["restarts"], now["peers"]) == (True, 1, 3)
+
+    await poll_until(counted)
+    async with aiohttp.ClientSession() as http, http.get(f"{server.url}/metrics") as answer:
+        text = await answer.text()
+    for line in ('hearth_voice_peers{process="0"} 3', 'hearth_voice_restarts_total{process="0"} 1'):
+        assert line in text.splitlines()
+
+
+async def browser_hears(bot: Any, browser: Any, what: bytes) -> None:
+    """Send audio from a bot until a browser receives it."""
+
+    async def heard() -> bool:
+        bot.send(what)
+        return any(what in each.payloads for each in browser.received.values())
+
+    await poll_until(heard)
+
+
+async def test_a_crash_during_the_first_offer_gives_a_new_token(
+    talk: VoiceGuild, server: Server
+) -> None:
+    person = await talk.bot()
+    await person.join(talk.channel)
+    await person.dial()
+    await person.say(0, person.identity() | {"video": True})
+    await person.next(2)
+    pid = carrier(server)["pid"]
+    os.kill(pid, signal.SIGSTOP)
+    await person.say(1, {"protocol": "webrtc", "data": "v=0"})
+    await talk.guild_env.say(talk.guild_env.ann, "the offer waits")
+    os.kill(pid, signal.SIGKILL)
+    assert await person.closed() == DISCONNECTED
+    assert (await person.client.event("VOICE_SERVER_UPDATE"))["token"] != person.server["token"]
+
+
+async def test_the_voice_process_ends_with_the_server(talk: VoiceGuild, server: Server) -> None:
+    """Test a normal stop and a crash of the server."""
+    await talk.inside()
+    pid = carrier(server)["pid"]
+    assert server.stop() == 0
+    assert not is_running(pid)
+    server.start()
+    two = await talk.inside()
+    assert two.ready["port"] == server.port
+    pid = carrier(server)["pid"]
+    server.kill()
+    await wait_until(lambda: not is_running(pid))
+    server.start()

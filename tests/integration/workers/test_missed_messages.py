@@ -1,0 +1,237 @@
+"""Messages that the owner of one machine has stored, but not sent to the other workers."""
+
+import asyncio
+from collections.abc import AsyncIterator
+from contextlib import AsyncExitStack
+from pathlib import Path
+
+import msgspec
+import pytest
+
+from hearth.core.commits import decode_commit
+from hearth.core.fingerprints import fingerprint_format
+from hearth.core.ports.workers import LocalPlacement
+from hearth.net.gateway.connection import Gateway
+from hearth.net.workers import missed_messages
+from hearth.net.workers.connection import FrameKind, RpcConnection
+from hearth.net.workers.follower import LeaderClient
+from hearth.net.workers.leader import Leader, LeaderBus
+from hearth.net.workers.resync import ReplicaSync
+from hearth.runtime.bus import MemoryBus
+from hearth.store.messages.log import LmdbLog
+from hearth.util.tasks import BackgroundTasks
+from tests.integration.cluster.test_followers import INVALID_SESSION, messages
+from tests.integration.support.followers import InProcessCluster, next_event
+from tests.integration.support.gateway import ANN, BOB, TEXT, GatewayEnv, MemoryClient
+from tests.support.harness import wait_until
+
+
+class Machine(InProcessCluster):
+    """One owner after the other, and one worker with a client of Bob.
+
+    A process can open LMDB only once, so all of them share one log.
+    """
+
+    def __init__(self, gateway_env: GatewayEnv, folder: Path, stack: AsyncExitStack) -> None:
+        super().__init__(gateway_env, folder, stack)
+        self.log = LmdbLog(folder / "log", map_size_bytes=1 << 26, reserve_bytes=0, sync=False)
+        stack.push_async_callback(self.log.close)
+        stack.push_async_callback(self._owning.aclose)
+        self.line = LeaderClient(self.path, 1, 1, MemoryBus(), BackgroundTasks())
+
+    async def replace_leader(self, migrations: int = 1, others: int | None = 1) -> None:
+        """Begin an owner that waits for `others`. With None, no worker reaches it."""
+        await self._owning.aclose()
+        self.epoch += 1
+        self.log._subscribers.clear()
+        runtime = self.runtime = self.make_runtime(
+            self.log, LeaderBus(), LocalPlacement(), BackgroundTasks()
+        )
+        self.gateway_env.runtimes.append(runtime)
+        self.owner = Leader(
+            runtime,
+            Gateway(runtime, scale=1000.0),
+            self.path,
+            migrations=migrations,
+            count=lambda who: None,
+            metrics=str,
+            unready=lambda: None,
+        )
+        for close in (runtime.tasks.close, self.owner.close):
+            self._owning.push_async_callback(close)
+        if others is not None:
+            await self.owner.open(others)
+            self.owner.start_serving()
+
+    async def connect(self) -> MemoryClient:
+        """Start the worker; return the client."""
+        line = self.line
+        self.stack.push_async_callback(line.tasks.close)
+        self.stack.push_async_callback(line.close)
+        await line.connect()
+        runtime = self.make_runtime(self.log, line.bus, line, line.tasks)
+        self.gateway = Gateway(runtime, scale=1000.0)
+        line.follow(ReplicaSync(runtime, self.gateway, line, voice_grace_s=0.0).resync)
+        client = MemoryClient(self.gateway)
+        client.say((2, {"token": f"token{BOB}", "properties": {}}))
+        await next_event(client, "PRESENCE_UPDATE")
+        return client
+
+    async def cut(self) -> None:
+        """Let the owner send nothing more. It can still store messages."""
+        await self.owner.close()
+        await wait_until(lambda: not self.line.is_synced)
+
+    async def level(self) -> None:
+        """Wait until the client has all events."""
+        await wait_until(lambda: self.line.is_synced)
+        await self.line.unready_reason()  # The answer follows all commits.
+        await wait_until(
+            lambda: not any(session.unsent for session in self.gateway.sessions.values())
+        )
+
+
+@pytest.fixture
+async def machine(gateway_env: GatewayEnv, tmp_path: Path) -> AsyncIterator[Machine]:
+    async with AsyncExitStack() as stack:
+        made = Machine(gateway_env, tmp_path, stack)
+        await made.replace_leader(others=0)
+        yield made
+
+
+@pytest.mark.parametrize("owners", [1, 2])
+async def test_a_new_leader_tells_what_former_ones_only_stored(
+    machine: Machine, owners: int
+) -> None:
+    bob, call = await machine.connect(), machine.gateway_env.call
+    first, second = await asyncio.gather(machine.say("one"), machine.say("two"))
+    await machine.level()
+    bob.take()
+    await machine.cut()
+    await call("update_message", ANN, {"content": "1"}, channel_id=TEXT, message_id=first)
+    await call("delete_message", ANN, channel_id=TEXT, message_id=second)
+    await machine.say("three")
+    for left in reversed(range(owners)):
+        await machine.replace_leader(others=None if left else 1)
+        await machine.say("more")
+    await machine.level()
+    before = [("UPDATE", "1"), ("DELETE", None), ("CREATE", "three")]
+    assert messages(bob) == before + owners * [("CREATE", "more")]
+    assert INVALID_SESSION not in bob.ops()
+
+
+async def test_no_leader_repeats_a_message(machine: Machine) -> None:
+    """Neither one from before the worker's start, nor one that the last owner has repeated."""
+    await machine.say("early")
+    bob = await machine.connect()
+    for content in "one", "two":
+        await machine.cut()
+        await machine.say(content)
+        await machine.replace_leader()
+        await machine.level()
+        assert messages(bob) == [("CREATE", content)]
+
+
+@pytest.mark.parametrize("lost", ["pin", "rows", "version"])
+async def test_sessions_identify_again_if_events_cannot_be_repeated(
+    machine: Machine, monkeypatch: pytest.MonkeyPatch, lost: str
+) -> None:
+    bob = await machine.connect()
+    await machine.cut()
+    message = await machine.say("one")
+    if lost == "pin":
+        await machine.gateway_env.call("create_pin", ANN, channel_id=TEXT, message_id=message)
+    elif lost == "rows":
+        monkeypatch.setattr(missed_messages, "MAX_ROWS", 0)
+    await machine.replace_leader(migrations=2 if lost == "version" else 1)
+    await wait_until(lambda: INVALID_SESSION in bob.ops())
+    assert "MESSAGE_CREATE" not in [name for _, name, _ in bob.told]
+
+
+async def test_a_worker_of_an_earlier_version_gets_single_commits(machine: Machine) -> None:
+    heard: list[tuple[FrameKind, bytes]] = []
+    wire = RpcConnection(lambda _, kind, number, data: heard.append((kind, data)), lambda _: None)
+    await asyncio.get_running_loop().create_unix_connection(lambda: wire, str(machine.path))
+    await wire.request(FrameKind.HELLO, (1).to_bytes(2))
+    await machine.say("one")
+    await wire.request(FrameKind.UNREADY)
+    assert {kind for kind, _ in heard} == {FrameKind.COMMIT}
+    assert [event.message.content for _, data in heard for event in decode_commit(data).events] == [
+        "one"
+    ]
+    await wire.close()
+
+
+async def test_nothing_is_repeated_after_a_leader_of_an_earlier_version(machine: Machine) -> None:
+    """That owner names no rows, so the worker cannot know which messages it has."""
+    bob = await machine.connect()
+    await machine.cut()
+    await machine.say("one")
+    wires: list[RpcConnection] = []
+
+    def hear(wire: RpcConnection, kind: FrameKind, number: int, data: bytes) -> None:
+        if kind is FrameKind.HELLO:
+            assert int.from_bytes(data) == 1
+            wires.append(wire)
+            earlier = "", False, True, 1, fingerprint_format()  # `Told` without its row.
+            wire.send(FrameKind.ANSWER, msgspec.msgpack.encode(earlier), number)
+
+    loop = asyncio.get_running_loop()
+    async with await loop.create_unix_server(
+        lambda: RpcConnection(hear, lambda _: None), str(machine.path)
+    ):
+        await wait_until(lambda: machine.line.is_synced)
+    await wires[0].close()
+    await machine.replace_leader()
+    await machine.say("two")
+    await machine.level()
+    assert messages(bob) == [("CREATE", "two")]
+
+
+def send_unknown_commit(machine: Machine, aggregate_id: int, n: int, part: str = "saved") -> None:
+    """Send the worker a commit with a type from a newer version."""
+    counts = int(part == "saved"), int(part == "deleted")
+    data = msgspec.msgpack.encode((aggregate_id, machine.epoch, n, *counts, [("Future", b"\x80")]))
+    bus = machine.runtime.bus
+    assert isinstance(bus, LeaderBus)
+    for wire in bus.connections:
+        wire.send(FrameKind.COMMIT, data)
+
+
+@pytest.mark.parametrize("part", ["saved", "deleted", "event"])
+async def test_an_unknown_type_reloads_the_replica(machine: Machine, part: str) -> None:
+    bob, follower = await machine.connect(), machine.gateway.runtime
+    guild_id = await follower.aggregate_id_of(TEXT)
+    assert guild_id is not None
+    stale = await follower.load_aggregate(guild_id)
+    send_unknown_commit(machine, guild_id, stale.version + 1, part)
+    await wait_until(lambda: INVALID_SESSION in bob.ops())
+    assert await follower.load_aggregate(guild_id) is not stale
+    bob.take()
+    bob.say((2, {"token": f"token{BOB}", "properties": {}}))
+    await next_event(bob, "READY")
+    await machine.say("after")
+    await machine.level()
+    assert messages(bob) == [("CREATE", "after")]
+
+
+async def test_an_unknown_type_for_a_user_invalidates_only_their_sessions(machine: Machine) -> None:
+    bob = await machine.connect()
+    send_unknown_commit(machine, ANN, 1)
+    await machine.level()
+    await machine.line.tasks.wait("reload")
+    assert len(machine.gateway.sessions) == 1
+    send_unknown_commit(machine, BOB, 1)
+    await wait_until(lambda: INVALID_SESSION in bob.ops())
+
+
+async def test_an_unknown_type_reloads_tokens_and_users(machine: Machine) -> None:
+    await machine.connect()
+    follower = machine.gateway.runtime
+    tokens = await follower.metadata.user_tokens(BOB)
+    renamed = msgspec.structs.replace(follower.user(ANN), global_name="Renamed")
+    await machine.runtime.write([renamed], tokens)
+    assert await follower.tokens.authenticate(f"token{BOB}") is not None
+    send_unknown_commit(machine, 0, 0)
+    await wait_until(lambda: not machine.gateway.sessions and follower.user(ANN) == renamed)
+    assert await follower.tokens.authenticate(f"token{BOB}") is None

@@ -1,0 +1,168 @@
+"""Sessions that move, and calls that take long, on the wire between a worker and its owner."""
+
+import asyncio
+from collections.abc import AsyncGenerator, Callable
+from contextlib import asynccontextmanager
+from pathlib import Path
+
+import msgspec
+import pytest
+
+from hearth.net.gateway.saved_sessions import dump_session
+from hearth.net.workers import follower
+from hearth.net.workers.connection import FrameKind, RemoteError, RpcConnection
+from hearth.net.workers.follower import LeaderClient
+from hearth.net.workers.leader import LeaderInfo
+from hearth.net.workers.session_transfer import SessionTransfers, TransferBarrier
+from hearth.runtime.bus import MemoryBus
+from tests.integration.support.gateway import GatewayEnv
+
+Heard = Callable[[RpcConnection, FrameKind, int], None]
+"""Gets each question of the worker, with its number."""
+
+
+@asynccontextmanager
+async def joined(
+    gateway_env: GatewayEnv, folder: Path, heard: Heard
+) -> AsyncGenerator[tuple[LeaderClient, RpcConnection]]:
+    """Connect worker 1; return its line, and the owner's end of the wire."""
+
+    def hear(wire: RpcConnection, kind: FrameKind, number: int, data: bytes) -> None:
+        if kind is FrameKind.HELLO:
+            told = LeaderInfo("http://here", has_voice=False, complete=True)
+            wire.send(FrameKind.ANSWER, msgspec.msgpack.encode(told), number)
+        else:
+            heard(wire, kind, number)
+
+    path = folder / "workers.sock"
+    end = RpcConnection(hear, lambda wire: None)
+    server = await asyncio.get_running_loop().create_unix_server(lambda: end, str(path))
+    line = LeaderClient(path, 1, 0, MemoryBus(), gateway_env.tasks)
+    await line.connect()
+    try:
+        yield line, end
+    finally:
+        await line.close()
+        server.close()
+
+
+def nothing(wire: RpcConnection, kind: FrameKind, number: int) -> None:
+    """Answer no question."""
+
+
+def turn(session_id: str, to: int) -> bytes:
+    """Return the question in which a session moves to a worker."""
+    return msgspec.msgpack.encode(TransferBarrier([session_id], to))
+
+
+async def test_an_unexpected_error_ends_a_start_but_no_search_for_the_next_leader(
+    gateway_env: GatewayEnv, tmp_path: Path, caplog: pytest.LogCaptureFixture
+) -> None:
+    told = msgspec.msgpack.encode(LeaderInfo("http://here", has_voice=False, complete=True))
+    answers, compared = iter((b"?", told, b"?", told)), asyncio.Event()
+    wires: list[RpcConnection] = []
+
+    def hear(wire: RpcConnection, kind: FrameKind, number: int, data: bytes) -> None:
+        wires.append(wire)
+        wire.send(FrameKind.ANSWER, next(answers), number)
+
+    async def compare() -> None:
+        compared.set()
+
+    path, loop = tmp_path / "workers.sock", asyncio.get_running_loop()
+    async with await loop.create_unix_server(
+        lambda: RpcConnection(hear, lambda wire: None), str(path)
+    ):
+        line = LeaderClient(path, 1, 0, MemoryBus(), gateway_env.tasks)
+        with pytest.raises(msgspec.DecodeError):
+            await line.connect()
+        await line.connect()
+        line.follow(compare)
+        wires[-1].abort()
+        await compared.wait()
+        assert [wire.is_open for wire in wires] == [False, False, False, True]
+        await line.close()
+    assert caplog.messages == ["owner gone worker=1", "owner not reached worker=1"]
+    caplog.clear()
+
+
+async def test_a_call_may_take_longer_than_the_wait_for_a_leader(
+    gateway_env: GatewayEnv, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """A 503 would be wrong: the call may take effect."""
+    monkeypatch.setattr(follower, "FAILOVER_TIMEOUT_S", 0.01)
+
+    def later(wire: RpcConnection, kind: FrameKind, number: int) -> None:
+        asyncio.get_running_loop().call_later(0.1, wire.send, FrameKind.ANSWER, b"", number)
+
+    async with joined(gateway_env, tmp_path, later) as (line, _):
+        await line.flush()
+
+
+async def test_a_session_is_found_just_before_it_leaves(
+    gateway_env: GatewayEnv, tmp_path: Path
+) -> None:
+    """A busy worker reads both questions at once."""
+    bob = await gateway_env.connect("token12")
+    session_id = bob.session.id
+    async with joined(gateway_env, tmp_path, nothing) as (line, owner):
+        line.transfers = SessionTransfers(gateway_env.gateway, 1, line)
+        found = owner.request(FrameKind.FIND, session_id.encode())
+        taken = owner.request(FrameKind.TAKE, turn(session_id, 2))
+        assert await found
+        assert await taken
+    assert session_id not in gateway_env.gateway.sessions
+    assert bob.ops()[-1] == 7
+    assert bob.code == 4000
+
+
+async def test_a_session_waits_for_its_events_before_it_leaves_again(
+    gateway_env: GatewayEnv, tmp_path: Path
+) -> None:
+    bob = await gateway_env.connect("token12")
+    session, asked = bob.session, asyncio.get_running_loop().create_future()
+    last = session.last
+
+    def take(wire: RpcConnection, kind: FrameKind, number: int) -> None:
+        assert kind is FrameKind.TAKE
+        asked.set_result(number)
+
+    async with joined(gateway_env, tmp_path, take) as (line, owner):
+        moves = line.transfers = SessionTransfers(gateway_env.gateway, 1, line)
+        described = msgspec.msgpack.encode([dump_session(gateway_env.gateway, session, [])])
+        moved = moves.apply_barrier(TransferBarrier([session.id], 2))  # Another worker has it now.
+        coming = asyncio.create_task(moves.adopt(described))
+        number = await asked
+        assert await owner.request(FrameKind.TAKE, turn(session.id, 1)) == b""
+        assert session.id in gateway_env.gateway.sessions
+        assert await owner.request(FrameKind.TAKE, turn(session.id, 3)) == b""
+        found = owner.request(FrameKind.FIND, session.id.encode())
+        owner.send(FrameKind.ANSWER, moved, number)
+        await coming
+        assert await found
+        assert gateway_env.gateway.sessions[session.id].last >= last
+        assert await owner.request(FrameKind.TAKE, turn(session.id, 3))
+
+
+async def test_a_worker_that_starts_or_ends_inherits_nothing(
+    gateway_env: GatewayEnv, tmp_path: Path
+) -> None:
+    """The owner then asks another one."""
+    async with joined(gateway_env, tmp_path, nothing) as (line, owner):
+        sessions = msgspec.msgpack.encode([])
+        with pytest.raises(RemoteError):
+            await owner.request(FrameKind.INHERIT, sessions)
+        line.transfers = SessionTransfers(gateway_env.gateway, 1, line)
+        gateway_env.gateway.closing = True
+        with pytest.raises(RemoteError):
+            await owner.request(FrameKind.INHERIT, sessions)
+
+
+async def test_a_gateway_that_closes_begins_no_session(gateway_env: GatewayEnv) -> None:
+    """Its sessions move elsewhere, and a new one would be lost."""
+    bob = await gateway_env.connect("token12")
+    gateway_env.gateway.closing = True
+    early = await gateway_env.connect("token11")
+    assert early.ops() == [10, 7]
+    assert early.code == 4000
+    assert list(gateway_env.gateway.sessions) == [bob.session.id]

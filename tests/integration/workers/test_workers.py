@@ -1,0 +1,408 @@
+"""Several workers on one port: clients notice nothing, whichever of them they reach."""
+
+import asyncio
+import os
+import signal
+from collections.abc import AsyncGenerator, AsyncIterator, Iterator
+from contextlib import asynccontextmanager, suppress
+from pathlib import Path
+from typing import Any
+
+import aiohttp
+import pytest
+
+from hearth.server.run import LATE_IDLE_TIMEOUT_S
+from tests.integration.conftest import GuildEnv
+from tests.support.cluster.voice_traffic import Caller, run_call, wait_for_audio
+from tests.support.harness import Client, Gateway, Server, poll_until, wait_until
+from tests.support.requirements import unsupported
+from tests.support.voice_bot import VoiceBot
+
+WORKERS = 3
+
+PROCESSES = WORKERS + 1
+"""The owner comes on top."""
+
+
+@pytest.fixture(scope="module")
+def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
+    """Start a server with three workers."""
+    data = tmp_path_factory.mktemp("workers") / "data"
+    running = Server(data, HEARTH_SERVER_WORKERS=str(WORKERS))
+    running.start()
+    yield running
+    assert running.stop() == 0
+
+
+def workers(server: Server) -> list[int]:
+    """Return the processes of the owner and the workers, the oldest first."""
+    assert server.process is not None
+    pid = server.process.pid
+    return [int(each) for each in Path(f"/proc/{pid}/task/{pid}/children").read_text().split()]
+
+
+def leader_pid(server: Server) -> int:
+    """Return the process that holds the lock of the data."""
+    lock = str((server.data / "lock").resolve())
+    (owner,) = [pid for pid in workers(server) if lock in _links(pid)]
+    return owner
+
+
+def connections(server: Server, client_port: int = 0) -> dict[int, int]:
+    """Return how many TCP connections each worker has accepted and still holds.
+
+    With `client_port`, only the connection from this port counts.
+    """
+    local, remote = f":{server.port:04X}", f":{client_port:04X}" if client_port else ""
+    rows = [line.split() for line in Path("/proc/net/tcp").read_text().splitlines()[1:]]
+    inodes = {
+        row[9]
+        for row in rows
+        if row[1].endswith(local) and row[2].endswith(remote) and row[3] == "01"
+    }
+    return {pid: sum(link[8:-1] in inodes for link in _links(pid)) for pid in workers(server)}
+
+
+def _links(pid: int) -> list[str]:
+    """Return what the descriptors of a process lead to. They can close, and the process can end."""
+    found: list[str] = []
+    with suppress(OSError):
+        for each in Path(f"/proc/{pid}/fd").iterdir():
+            with suppress(OSError):
+                found.append(os.readlink(each))
+    return found
+
+
+async def metric(server: Server, name: str) -> int:
+    """Return one metric of the whole server."""
+    async with aiohttp.request("GET", f"{server.url}/metrics") as answer:
+        lines = (await answer.text()).splitlines()
+    return next(int(line.split()[1]) for line in lines if line.startswith(f"{name} "))
+
+
+async def connect_many(guild_env: GuildEnv, count: int) -> list[Gateway]:
+    """Connect bob `count` times, so that every worker has some of the sessions."""
+    sessions: list[Gateway] = []
+    while len(sessions) < count or sum(map(bool, connections(guild_env.server).values())) < WORKERS:
+        client = Client(
+            guild_env.server, guild_env.bob.id, guild_env.bob.token, name=guild_env.bob.name
+        )
+        guild_env.clients.append(client)
+        sessions.append(await client.connect())
+    return sessions
+
+
+async def test_events_reach_sessions_of_every_worker(guild_env: GuildEnv) -> None:
+    sessions = await connect_many(guild_env, 12)
+    for number in range(20):
+        await guild_env.say(guild_env.ann, str(number))
+    for session in sessions:
+        told = [(await session.event("MESSAGE_CREATE"))["content"] for _ in range(20)]
+        assert told == [str(number) for number in range(20)]
+
+
+async def test_a_session_resumes_on_any_worker(guild_env: GuildEnv) -> None:
+    """Sessions move between workers while messages arrive, and lose and repeat nothing."""
+    (session, *_) = await connect_many(guild_env, 8)
+    over = asyncio.Event()
+
+    async def talk() -> int:
+        count = 0
+        while not over.is_set():
+            await guild_env.say(guild_env.ann, str(count))
+            count += 1
+        return count
+
+    talking = asyncio.create_task(talk())
+    heard: list[Any] = []
+    for _ in range(30):
+        await session.event("MESSAGE_CREATE")
+        await session.close(4000)
+        heard += session.dispatches
+        seq = heard[-1][0]
+        again = await Gateway.open(guild_env.server)
+        again.session_id = session.session_id
+        await again.send(
+            6, {"token": guild_env.bob.token, "session_id": session.session_id, "seq": seq}
+        )
+        await again.event("RESUMED")
+        session = again
+    over.set()
+    count = await talking
+    while (
+        not heard or heard[-1][1] != "MESSAGE_CREATE" or heard[-1][2]["content"] != str(count - 1)
+    ):
+        heard.append(session.dispatches.pop(0)) if session.dispatches else await asyncio.sleep(0)
+    await session.close()
+    assert [s for s, _, _ in heard] == list(range(1, len(heard) + 1))
+    told = [d["content"] for _, name, d in heard if name == "MESSAGE_CREATE"]
+    assert told == [str(number) for number in range(count)]
+
+
+@pytest.fixture
+async def guild_env(server: Server) -> AsyncIterator[GuildEnv]:
+    """Create a guild for one test, and close its connections afterwards."""
+    made = GuildEnv(server)
+    yield made
+    for client in made.clients:
+        await client.close()
+
+
+def elsewhere(server: Server, pid: int, sessions: list[Gateway]) -> list[Gateway]:
+    """Return the sessions that are connected to other workers than this one."""
+    ports = {session: session.socket.get_extra_info("sockname")[1] for session in sessions}
+    return [session for session in sessions if not connections(server, ports[session])[pid]]
+
+
+async def test_a_killed_worker_takes_only_its_own_sessions(guild_env: GuildEnv) -> None:
+    sessions = await connect_many(guild_env, 12)
+    victim = min({*workers(guild_env.server)} - {leader_pid(guild_env.server)})
+    left = elsewhere(guild_env.server, victim, sessions)
+    crashes = await metric(guild_env.server, "hearth_worker_crashes_total")
+    os.kill(victim, signal.SIGKILL)
+    await wait_until(
+        lambda: all(session.socket.closed for session in sessions if session not in left)
+    )
+    await wait_until(
+        lambda: (
+            len(workers(guild_env.server)) == PROCESSES and victim not in workers(guild_env.server)
+        )
+    )
+    assert left
+    await guild_env.say(guild_env.ann, "after")
+    for each in left:
+        assert (await each.event("MESSAGE_CREATE"))["content"] == "after"
+    assert await connect_many(guild_env, 6)
+    assert await metric(guild_env.server, "hearth_worker_crashes_total") == crashes + 1
+    assert await metric(guild_env.server, "hearth_workers") == WORKERS
+
+
+@asynccontextmanager
+async def call_of_two(guild_env: GuildEnv) -> AsyncGenerator[list[Caller]]:
+    """Let two people talk during the block."""
+    made = await guild_env.ann.post(
+        f"/guilds/{guild_env.guild}/channels", {"name": "talk", "type": 2}
+    )
+    people = guild_env.member("cat"), guild_env.member("cat")
+    async with run_call(guild_env.guild, int(made.body["id"]), *people) as callers:
+        await wait_for_audio(callers, "127.0.0.1")
+        yield callers
+
+
+@pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGKILL], ids=["restart", "crash"])
+async def test_a_call_goes_on_while_the_leader_is_replaced(
+    guild_env: GuildEnv, number: int
+) -> None:
+    """Only the workers know that the callers' sessions still exist."""
+    owner = leader_pid(guild_env.server)
+    async with call_of_two(guild_env) as callers:
+        before = [caller.bot for caller in callers]
+        os.kill(owner, number)
+        await wait_until(lambda: not any(caller.bot in before for caller in callers))
+        await wait_for_audio(callers, "127.0.0.1")
+
+
+async def test_a_caller_who_leaves_between_two_leaders_stays_out(guild_env: GuildEnv) -> None:
+    owner = leader_pid(guild_env.server)
+    async with call_of_two(guild_env) as (staying, leaving):
+        before = staying.bot
+        os.kill(owner, signal.SIGSTOP)
+        await leaving.bot.join(None)
+        os.kill(owner, signal.SIGKILL)
+        await wait_until(lambda: staying.bot is not before)
+        told = await leaving.bot.own_state()
+        assert told["channel_id"] is None
+
+
+async def test_a_voice_socket_gets_a_close_code_if_the_leader_crashes(guild_env: GuildEnv) -> None:
+    made = await guild_env.ann.post(
+        f"/guilds/{guild_env.guild}/channels", {"name": "talk", "type": 2}
+    )
+    owner, bot = leader_pid(guild_env.server), VoiceBot(guild_env.ann, guild_env.guild)
+    await guild_env.ann.connect()
+    await bot.join(int(made.body["id"]))
+    await bot.dial()
+    os.kill(owner, signal.SIGKILL)
+    assert await bot.closed() == 4014
+    await bot.close()
+    await wait_until(
+        lambda: (
+            owner not in workers(guild_env.server) and len(workers(guild_env.server)) == PROCESSES
+        )
+    )
+    await connect_many(guild_env, 1)
+
+
+async def test_a_disconnection_between_two_leaders_lasts(guild_env: GuildEnv) -> None:
+    """The request waits for the next owner, while the caller's worker has the old voice state."""
+    owner = leader_pid(guild_env.server)
+    async with call_of_two(guild_env) as (caller, _):
+        os.kill(owner, signal.SIGTERM)
+        await wait_until(lambda: owner not in workers(guild_env.server))
+        place, ann = f"/guilds/{guild_env.guild}", guild_env.ann
+        done = await ann.patch(f"{place}/members/{caller.client.id}", {"channel_id": None})
+        assert done.status == 200
+        await guild_env.say(ann, "after")
+        await caller.client.event("MESSAGE_CREATE")
+        assert (await ann.get(f"{place}/voice-states/{caller.client.id}")).status == 404
+
+
+async def test_sessions_survive_the_end_of_the_leader(guild_env: GuildEnv) -> None:
+    """Another owner takes over. No session has a gap, and a request only waits."""
+    sessions = await connect_many(guild_env, 12)
+    await guild_env.say(guild_env.ann, "before")
+    owner = leader_pid(guild_env.server)
+    assert not connections(guild_env.server)[owner]
+    os.kill(owner, signal.SIGKILL)
+    body = {"content": "after", "nonce": "1", "enforce_nonce": True}
+    assert (await guild_env.ann.post(f"/channels/{guild_env.channel}/messages", body)).status == 200
+    for session in sessions:
+        told = [(await session.event("MESSAGE_CREATE"))["content"] for _ in range(2)]
+        assert told == ["before", "after"]
+        assert [s for s, _, _ in session.dispatches] == list(range(1, len(session.dispatches) + 1))
+
+
+async def follow(guild_env: GuildEnv, session: Gateway, last: asyncio.Future[str]) -> list[Any]:
+    """Return all events of a client that resumes when it is told to, up to the `last` message."""
+    heard: list[Any] = []
+
+    def ended() -> bool:
+        said = [d["content"] for _, name, d in session.dispatches if name == "MESSAGE_CREATE"]
+        return last.done() and last.result() in said
+
+    while True:
+        await wait_until(lambda: ended() or session.socket.closed)  # noqa: B023
+        heard += session.dispatches
+        if ended():
+            await session.close()
+            return heard
+        await session.close()
+        again = await Gateway.open(guild_env.server)
+        again.session_id = session.session_id
+        resume = {
+            "token": guild_env.bob.token,
+            "session_id": session.session_id,
+            "seq": heard[-1][0],
+        }
+        await again.send(6, resume)
+        await again.event("RESUMED")
+        session = again
+
+
+async def knock(port: int, pause_s: float, over: asyncio.Future[str]) -> int:
+    """Send requests on open connections, with pauses. Return the number of lost requests.
+
+    Like many clients, this one does not notice that a connection has ended before it sends.
+    """
+    now, lost, used = asyncio.get_running_loop().time, 0, 0.0
+    streams = None
+    while not over.done():
+        if streams is None:
+            used = now()
+            streams = await asyncio.open_connection("127.0.0.1", port)
+        (reader, writer), before, used = streams, used, now()
+        try:
+            writer.write(b"GET /healthz HTTP/1.1\r\nHost: here\r\n\r\n")
+            head = (await reader.readuntil(b"\r\n\r\n")).lower()
+            await reader.readexactly(int(head.partition(b"content-length: ")[2].split()[0]))
+        except (OSError, asyncio.IncompleteReadError):
+            # A busy machine can make the pause longer than the server promises to wait.
+            lost += used - before < LATE_IDLE_TIMEOUT_S
+            head = b"connection: close"
+        if b"connection: close" in head:
+            writer.close()
+            streams = None
+        await asyncio.wait([over], timeout=pause_s)
+    if streams is not None:
+        streams[1].close()
+    return lost
+
+
+async def test_an_upgrade_replaces_every_worker_and_loses_no_session(guild_env: GuildEnv) -> None:
+    """SIGHUP starts the installed program anew, while messages and other requests arrive."""
+    assert guild_env.server.process is not None
+    sessions, before = await connect_many(guild_env, 12), set(workers(guild_env.server))
+    last: asyncio.Future[str] = asyncio.get_running_loop().create_future()
+    async with asyncio.timeout(200), asyncio.TaskGroup() as group:
+        following = [group.create_task(follow(guild_env, session, last)) for session in sessions]
+        port = guild_env.server.port
+        knocking = [group.create_task(knock(port, 1 + i / 20, last)) for i in range(20)]
+        guild_env.server.process.send_signal(signal.SIGHUP)
+        count = 0
+        while len(now := set(workers(guild_env.server))) != PROCESSES or now & before:
+            await guild_env.say(guild_env.ann, str(count))
+            count += 1
+        await guild_env.say(guild_env.ann, str(count))
+        last.set_result(str(count))
+    for each in following:
+        heard = each.result()
+        assert [s for s, _, _ in heard] == list(range(1, len(heard) + 1))
+        told = [d["content"] for _, name, d in heard if name == "MESSAGE_CREATE"]
+        assert told == [str(number) for number in range(count + 1)]
+    assert [each.result() for each in knocking] == [0] * len(knocking)
+    await wait_until(
+        lambda: f"workers replaced count={WORKERS}" in guild_env.server.log.read_text()
+    )
+
+
+@pytest.mark.parametrize("count", [1, 2])
+async def test_auto_starts_one_worker_for_each_core(tmp_path: Path, count: int) -> None:
+    """Only the cores that the server may use count. One core needs no launcher."""
+    cores = sorted(os.sched_getaffinity(0))[:count]
+    if len(cores) < count:
+        unsupported("a second core")
+    server = Server(tmp_path / "data", HEARTH_SERVER_WORKERS="auto")
+    server.prefix = "taskset", "--cpu-list", ",".join(map(str, cores))
+
+    async def has_all() -> bool:
+        return await metric(server, "hearth_workers") == count
+
+    server.start()
+    await poll_until(has_all)
+    assert len(workers(server)) == (count + 1 if count > 1 else 0)
+    assert server.stop() == 0
+
+
+def started_with(settings: Path) -> Server:
+    """Start two workers as a program of their own, which SIGHUP can start again."""
+    settings.touch()
+    server = Server(settings.with_name("data"), HEARTH_SERVER_WORKERS="2")
+    server.words = ("--config", str(settings))
+    return server.start()
+
+
+async def test_the_workers_stay_if_the_new_version_cannot_start(tmp_path: Path) -> None:
+    settings = tmp_path / "config.toml"
+    server = started_with(settings)
+    assert server.process is not None
+    before = workers(server)
+    settings.write_text("[server]\nwrokers = 2\n")
+    server.process.send_signal(signal.SIGHUP)
+    await wait_until(lambda: "workers not replaced" in server.log.read_text())
+    assert "wrokers" in server.log.read_text().partition("workers not replaced")[2]
+    ann = server.create_user("ann")
+    assert (await ann.get("/users/@me")).status == 200
+    await ann.close()
+    assert workers(server) == before
+    assert server.stop() == 0
+
+
+@pytest.mark.slow
+async def test_a_server_stops_while_it_tries_a_new_version(tmp_path: Path) -> None:
+    settings = tmp_path / "config.toml"
+    server = started_with(settings)
+    assert server.process is not None
+    settings.unlink()
+    os.mkfifo(settings)
+    server.process.send_signal(signal.SIGHUP)
+    opened: list[int] = []
+
+    def waits() -> bool:
+        """Return whether the new version reads its settings, which never end."""
+        with suppress(OSError):
+            opened.append(os.open(settings, os.O_WRONLY | os.O_NONBLOCK))
+        return bool(opened)
+
+    await wait_until(waits)
+    assert server.stop() == 0
+    os.close(*opened)

@@ -1,0 +1,68 @@
+"""The web client's sources: layers, opening comments and forbidden functions."""
+
+import re
+from collections.abc import Iterator
+from pathlib import Path
+
+from tests.support.paths import ROOT
+
+WEB = ROOT / "hearth" / "web"
+SOURCES = sorted(path for path in (WEB / "src").rglob("*") if path.suffix in (".ts", ".tsx"))
+
+# Layers that each layer may import, besides itself and the catalogs of texts. `ui` knows nothing of
+# chat.
+LAYERS = {
+    "i18n": set[str](),
+    "core": set[str](),
+    "ui": {"core"},
+    "api": {"core"},
+    "gateway": {"core"},
+    "voice": {"core", "gateway"},
+    "worker": {"core"},
+    "store": {"core", "api", "gateway", "voice"},
+    "actions": {"core", "api", "gateway", "voice", "store"},
+    "parts": {"core", "store", "actions", "ui"},
+    "views": {"core", "store", "actions", "ui", "parts"},
+    "routes.ts": {"views"},
+    "main.tsx": {"core", "store", "actions", "ui", "parts", "views", "routes.ts"},
+}
+FORBIDDEN = re.compile(
+    r"innerHTML|outerHTML|insertAdjacentHTML|document\.write|dangerously|\beval\("
+)
+
+
+def _layer(path: Path) -> str:
+    return path.relative_to(WEB / "src").parts[0]
+
+
+def _imports(path: Path) -> set[str]:
+    found = re.findall(r"(?:from|import)\s*\(?\s*\"(\.[^\"]+)\"", path.read_text())
+    return {_layer((path.parent / each).resolve()) for each in found if not each.endswith(".css")}
+
+
+def _violations(path: Path, text: str, all_sources: str) -> Iterator[str]:
+    layer = _layer(path)
+    if forbidden := _imports(path) - LAYERS[layer] - {layer, "i18n"}:
+        yield f"{layer} imports {sorted(forbidden)}"
+    if found := FORBIDDEN.search(text):
+        yield f"uses {found[0]}"
+    if not text.startswith("// "):
+        yield "has no opening comment"
+    may_connect = layer in ("api", "gateway", "voice", "worker")
+    if not may_connect and re.search(r"\bfetch\(|new WebSocket", text):
+        yield f"{layer} uses the network"
+    is_screen = layer == "views" or "dialogs" in path.parts
+    if "export default" in text and not is_screen and f'{path.name}")' not in all_sources:
+        yield "has a default export, but is not loaded on demand"
+
+
+def test_the_sources_follow_the_rules() -> None:
+    texts = {path: path.read_text() for path in SOURCES}
+    all_sources = "\n".join(texts.values())
+    found = [
+        f"{path.relative_to(WEB)}: {violation}"
+        for path, text in texts.items()
+        if not path.name.endswith(".test.ts")
+        for violation in _violations(path, text, all_sources)
+    ]
+    assert not found, "\n".join(found)

@@ -1,0 +1,39 @@
+"""A listener that records all notifications of the media server."""
+
+from collections.abc import Mapping
+
+from hearth.core.voice.ports import MediaKind, MediaPeer, MediaPermissions
+
+ALL_PERMISSIONS = MediaPermissions(audio_in=True, audio_out=True, video_in=True, priority=False)
+
+
+class RecordingListener:
+    """All notifications in order."""
+
+    def __init__(self) -> None:
+        self.spoken: list[tuple[int, int]] = []
+        self.published: list[int] = []
+        self.maps: list[tuple[int, str, int | None, int, str]] = []
+        self.gone: list[tuple[int, str]] = []
+        self.crashes: list[MediaPeer] = []
+        self.demands: list[tuple[int, dict[int, int]]] = []
+
+    def on_speaking(self, peer: MediaPeer, flags: int) -> None:
+        self.spoken.append((peer.user_id, flags))
+
+    def on_streams_changed(self, peer: MediaPeer) -> None:
+        self.published.append(peer.user_id)
+
+    def on_slot_mapped(
+        self, peer: MediaPeer, mid: str, user_id: int | None, ssrc: int, kind: MediaKind
+    ) -> None:
+        self.maps.append((peer.user_id, mid, user_id, ssrc, kind))
+
+    def on_lost(self, peer: MediaPeer, reason: str) -> None:
+        self.gone.append((peer.user_id, reason))
+
+    def on_crashed(self, peer: MediaPeer) -> None:
+        self.crashes.append(peer)
+
+    def on_demand(self, peer: MediaPeer, wanted: Mapping[int, int]) -> None:
+        self.demands.append((peer.user_id, dict(wanted)))

@@ -1,0 +1,198 @@
+"""A cluster for tests: three nodes at 127.0.0.1 to 127.0.0.3, with real engines."""
+
+import asyncio
+import json
+import os
+import signal
+import socket
+import sys
+from collections.abc import Sequence
+from contextlib import suppress
+from itertools import combinations
+from pathlib import Path
+from typing import Any
+from urllib.parse import urlsplit
+
+import aiohttp
+
+from hearth.core.cluster.leases import Voters
+from hearth.core.cluster.nodes import NodeAddress
+from hearth.core.cluster.status import STATUS_SOCKET
+from hearth.store.sql.postgres_slots import PostgresSlotStore
+from tests.support import hang_injection
+from tests.support.cluster.namespaces import NamespaceBridge, NetworkNamespace
+from tests.support.harness import Client, Server, reserve_port
+from tests.support.services import cassandra, postgres
+from tests.support.services.s3 import S3Server, settings
+
+REQUEST_TIMEOUT_S = 10.0
+"""Time for a node to answer a request. One that was stopped never does."""
+
+POLL_INTERVAL_S, POLL_TIMEOUT_S = 0.1, 3.0
+"""Pause between two looks at the nodes, and the time for one look."""
+
+KEY = "the-secret-of-this-cluster"
+
+
+class Node(Server):
+    """One node. `url` is its own address."""
+
+    def __init__(self, folder: Path, number: int, port: int, env: dict[str, str]) -> None:
+        host = f"127.0.0.{number}"
+        own = {
+            "HEARTH_CLUSTER_NAME": f"node{number}",
+            "HEARTH_CLUSTER_KEY": KEY,
+            "HEARTH_CLUSTER_ADDRESS": f"{host}:{port}",
+        }
+        super().__init__(folder / f"node{number}", scale=1000.0, port=reserve_port(), **(own | env))
+        self.host = host
+        self.place = host, port
+        """The address for other nodes."""
+        self.machine: NetworkNamespace | None = None
+        """Its own network, if `isolate_nodes` has made one."""
+
+    def install(self, checkout: Path) -> None:
+        """Run the code of another checkout from the next start on."""
+        self.prefix = "env", "-C", str(checkout)
+
+    async def status(self, query: str = "") -> tuple[int, str]:
+        """Return the answer of `/readyz`, or 0 if there is none."""
+        status, text = await self._get(f"/readyz{query}", REQUEST_TIMEOUT_S)
+        return status, json.loads(text)["status"] if status else ""
+
+    async def shows(self, name: str, value: float) -> None:
+        """Wait until a metric has a value."""
+        while await self.metric(name) != value:  # noqa: ASYNC110
+            await asyncio.sleep(POLL_INTERVAL_S)
+
+    async def metric(self, name: str) -> float | None:
+        """Return one metric of the node, or None if it does not tell."""
+        lines = (await self._get("/metrics"))[1].splitlines()
+        return next((float(line.split()[1]) for line in lines if line.split()[0] == name), None)
+
+    async def _get(self, path: str, within_s: float = POLL_TIMEOUT_S) -> tuple[int, str]:
+        try:
+            timeout = aiohttp.ClientTimeout(total=within_s)
+            async with (
+                aiohttp.ClientSession(timeout=timeout) as http,
+                http.get(self.url + path) as answer,
+            ):
+                return answer.status, await answer.text()
+        except (aiohttp.ClientError, TimeoutError):
+            return 0, ""
+
+    def hang(self) -> None:
+        """Stop the event loop of the node's member for an hour."""
+        os.kill(self.member(), hang_injection.SIGNAL)
+
+    def member(self) -> int:
+        """Return the ID of the process that can become the owner."""
+        assert self.process is not None
+        with socket.socket(socket.AF_UNIX) as status:
+            status.connect(str(self.data / STATUS_SOCKET))
+            peer = status.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12)
+        pid = int.from_bytes(peer[:4], sys.byteorder)
+        assert pid in _descendants(self.process.pid)
+        return pid
+
+    def signal(self, number: signal.Signals) -> None:
+        """Send a signal to all processes of the node."""
+        assert self.process is not None
+        for pid in (self.process.pid, *_descendants(self.process.pid)):
+            with suppress(ProcessLookupError):  # A node that lost its lease ends with its helpers.
+                os.kill(pid, number)
+
+
+def _descendants(pid: int) -> list[int]:
+    """Return all processes that a process has started, and those that they have started."""
+    try:
+        told = Path(f"/proc/{pid}/task/{pid}/children").read_text()
+    except (FileNotFoundError, ProcessLookupError):
+        return []
+    children = [int(each) for each in told.split()]
+    return [*children, *(each for child in children for each in _descendants(child))]
+
+
+async def cluster(
+    folder: Path, s3: S3Server, database: str | None = None, count: int = 4, voters: int = 3
+) -> list[Node]:
+    """Return the nodes of a new cluster. They are not started yet, and the first ones vote."""
+    port, database = reserve_port(), database or postgres.server().create()
+    addresses = [NodeAddress(f"127.0.0.{number}", port) for number in (1, 2, 3, 4)]
+    # All of them vote from the beginning, so that tests need not wait until they do.
+    places = await PostgresSlotStore.open(database, 1, addresses[0])
+    assert await places.change(Voters(2, tuple(addresses[:voters])))
+    await places.close()
+    env = {
+        "HEARTH_CLUSTER_NODES": ",".join(f"{each.host}:{port}" for each in addresses[:3]),
+        "HEARTH_STORAGE_METADATA": database,
+        "HEARTH_STORAGE_MESSAGES": cassandra.reset_keyspace(),
+        **settings(s3.place()),
+    }
+    return [Node(folder, number, port, env) for number in range(1, count + 1)]
+
+
+def isolate_nodes(nodes: Sequence[Node]) -> NamespaceBridge:
+    """Give each node a machine of its own. Call this before they start."""
+    cables = NamespaceBridge()
+    for node in nodes:
+        node.machine = cables.machine()
+        node.prefix = *node.machine.prefix(node.host, node.port), *node.prefix
+        cables.expose(node.machine, (node.host, node.port))
+        for name in ("METADATA", "MESSAGES", "S3_ENDPOINT"):
+            port = urlsplit(node.env[f"HEARTH_STORAGE_{name}"]).port
+            assert port is not None
+            cables.serve(node.machine, port)
+    for one, two in combinations(nodes, 2):
+        assert one.machine is not None
+        assert two.machine is not None
+        cables.join(one.machine, one.place, two.machine, two.place)
+    return cables
+
+
+async def wait_for_leader(nodes: Sequence[Node]) -> Node:
+    """Return the owner, as soon as one of these nodes is."""
+    while True:
+        for node in nodes:
+            # Only the owner's process has this metric, and a worker gets it over its line.
+            if await node.metric("hearth_ready") is not None:
+                return node
+        await asyncio.sleep(POLL_INTERVAL_S)
+
+
+async def wait_connected(nodes: Sequence[Node]) -> None:
+    """Wait until all these nodes reach the same owner."""
+    while True:
+        epochs = {await node.metric("hearth_cluster_epoch") for node in nodes}
+        if {await node.metric("hearth_cluster_linked") for node in nodes} == {1} == {len(epochs)}:
+            return
+        await asyncio.sleep(POLL_INTERVAL_S)
+
+
+async def retry_at_leader(
+    who: Client, nodes: Sequence[Node], method: str, path: str, **more: Any
+) -> Any:
+    """Repeat a request at the owner until it succeeds. Return the body."""
+    timeout = aiohttp.ClientTimeout(total=REQUEST_TIMEOUT_S)
+    while True:
+        who.server = await wait_for_leader(nodes)
+        try:
+            answer = await who.call(method, path, timeout=timeout, **more)
+        except (aiohttp.ClientError, TimeoutError):
+            continue
+        if answer.status < 300:
+            return answer.body
+        assert answer.status >= 500, answer.body
+
+
+async def try_post(node: Node, who: Client, place: str) -> int:
+    """Post a message at a node; return the status, or 0 if there is no answer."""
+    headers = {"Authorization": who.token}
+    try:
+        async with (
+            aiohttp.ClientSession(headers=headers) as http,
+            http.post(f"{node.url}/api/v10{place}", json={"content": "late"}) as answer,
+        ):
+            return answer.status
+    except aiohttp.ClientError:
+        return 0

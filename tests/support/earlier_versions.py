@@ -1,0 +1,171 @@
+"""Data directories of earlier versions, programs of other versions, and hashes of content."""
+
+import gzip
+import hashlib
+import io
+import json
+import os
+import sqlite3
+import subprocess
+import sys
+import tarfile
+from contextlib import closing
+from pathlib import Path
+from typing import Any
+
+import aiohttp
+import lmdb
+
+from hearth.store.sql.migrate import load_migrations
+from tests.support.harness import Client, Server
+from tests.support.paths import GOLDEN_FORMATS, GOLDEN_SCHEMAS, ROOT, SITECUSTOMIZE_DIR
+from tests.support.requirements import probe, require_program
+
+_NAMES = [each.name for each in load_migrations()]
+
+SCHEMAS = [
+    name
+    for name in _NAMES
+    if not all(each in (GOLDEN_SCHEMAS / f"{name}.sql").read_text("utf-8") for each in _NAMES)
+]
+"""The golden dumps that lack a migration of this version."""
+
+COMMITS = ["6742cc8", "df2394a5", "253a4e2e", "4c0c57c5", "a6ec461c", "7dd0b885"]
+"""Earlier versions whose programs the slow tests run, oldest first. The last has format 0050."""
+
+FILES = [b"the first file", b"the second file"]
+TEXTS = ["one", "two", "three"]
+
+
+def from_dump(data: Path, schema: str) -> Path:
+    """Make a data directory from the golden metadata of a migration and the oldest golden log."""
+    (data / "messages").mkdir(parents=True)
+    with closing(sqlite3.connect(data / "metadata.db")) as sql:
+        sql.executescript(
+            f"PRAGMA synchronous = OFF; {(GOLDEN_SCHEMAS / f'{schema}.sql').read_text()}"
+        )
+    log = gzip.decompress((GOLDEN_FORMATS / "log-6742cc8.mdb.gz").read_bytes())
+    (data / "messages" / "data.mdb").write_bytes(log)
+    (data / "key").write_bytes(bytes(32))
+    for file in FILES:
+        blob_path(data, file).parent.mkdir(parents=True)
+        blob_path(data, file).write_bytes(file)
+    return data
+
+
+def unpack_old_data(data: Path) -> dict[str, Any]:
+    """Unpack the data directory in which commit 6742cc8 ran `populate`.
+
+    Return what `populate` returned.
+    """
+    with tarfile.open(GOLDEN_FORMATS / "data-6742cc8.tar.gz") as archive:
+        for member in archive:
+            (data / member.name).parent.mkdir(parents=True, exist_ok=True)
+            source = archive.extractfile(member)
+            assert source is not None
+            (data / member.name).write_bytes(source.read())
+    return json.loads((data / "lived.json").read_bytes())
+
+
+async def populate(server: Server) -> dict[str, Any]:
+    """Let a bot write `TEXTS` and send `FILES` in ann's guild. Return its token and the IDs."""
+    server.create_user("ann")
+    guild, channel = server.guild("Den", "ann")
+    bot = server.bot("scribe", "ann", guild, 8)
+    try:
+        for text in TEXTS:
+            sent = await bot.post(f"/channels/{channel}/messages", {"content": text})
+        await bot.put(f"/channels/{channel}/messages/{sent.body['id']}/reactions/🔥/@me")
+        for file in FILES:
+            await send_file(bot, channel, file)
+    finally:
+        await bot.close()
+    return {"guild": guild, "channel": channel, "bot": bot.id, "token": bot.token}
+
+
+def bot_client(server: Server, lived: dict[str, Any]) -> Client:
+    """Return the bot of `populate`."""
+    return Client(server, lived["bot"], lived["token"], name="scribe", bot=True)
+
+
+async def send_file(client: Client, channel: int, file: bytes) -> None:
+    """Send a message with one file."""
+    form = aiohttp.FormData(default_to_multipart=True)
+    form.add_field("files[0]", io.BytesIO(file), filename="f.bin")
+    assert (await client.call("POST", f"/channels/{channel}/messages", data=form)).status == 200
+
+
+async def history(server: Server, lived: dict[str, Any]) -> list[str | bytes]:
+    """Return the text or the downloaded file of each of the bot's messages, oldest first."""
+    bot = bot_client(server, lived)
+    found: list[str | bytes] = []
+    try:
+        for message in reversed((await bot.get(f"/channels/{lived['channel']}/messages")).body):
+            for attachment in message["attachments"]:
+                assert bot.session is not None
+                async with bot.session.get(attachment["url"]) as response:
+                    found.append(await response.read())
+            if message["content"]:
+                found.append(message["content"])
+    finally:
+        await bot.close()
+    return found
+
+
+def blob_path(data: Path, file: bytes) -> Path:
+    """Return the place of a file in a data directory or a backup."""
+    name = hashlib.sha256(file).hexdigest()
+    return data / "blobs" / name[:2] / name[2:4] / name
+
+
+def content_hashes(data: Path) -> dict[str, str]:
+    """Return a hash of each table of both stores, with its definition, and of each of `FILES`."""
+    parts: dict[str, object] = {"key": (data / "key").read_bytes()}
+    parts |= {f"file {i}": blob_path(data, file).read_bytes() for i, file in enumerate(FILES)}
+    with closing(sqlite3.connect(data / "metadata.db")) as sql:
+        for kind, name, text in sql.execute("SELECT type, name, sql FROM sqlite_schema").fetchall():
+            columns = "name" if name == "_sqlite_migrations" else "*"
+            rows = sql.execute(f"SELECT {columns} FROM {name}") if kind == "table" else ()
+            parts[f"{kind} {name}"] = text, sorted(map(repr, rows))
+    with (
+        lmdb.open(str(data / "messages"), readonly=True, lock=False, max_dbs=16) as env,
+        env.begin() as txn,
+    ):
+        for name in list(txn.cursor().iternext(values=False)):
+            parts[f"log {name}"] = list(txn.cursor(env.open_db(name, txn=txn, create=False)))
+    return {name: hashlib.sha256(repr(part).encode()).hexdigest() for name, part in parts.items()}
+
+
+def check_out(commit: str, folder: Path) -> tuple[str, ...]:
+    """Unpack the code of a commit. Return the prefix with which a `Server` runs it."""
+    git = require_program("git"), "-C", str(ROOT)
+    probe(f"commit {commit} in this clone", *git, "cat-file", "-e", commit)
+    packed = subprocess.run([*git, "archive", commit, "hearth"], capture_output=True, check=True)
+    folder.mkdir()
+    subprocess.run(["tar", "-x", "-C", folder], input=packed.stdout, check=True)
+    return "env", "-C", str(folder)
+
+
+def next_version(folder: Path, version: str, migration: str = "") -> Path:
+    """Return a folder with this code under another version, and with one more migration."""
+    for part in ("hearth", "hearth/store", "hearth/store/migrations"):
+        (folder / part).unlink(missing_ok=True)
+        (folder / part).mkdir(parents=True)
+        for each in (ROOT / part).iterdir():
+            if part != "hearth" or each.name not in ("__init__.py", "__pycache__"):
+                (folder / part / each.name).symlink_to(each)
+    (folder / "hearth/__init__.py").write_text(f'__version__ = "{version}"\n')
+    if migration:
+        (folder / "hearth/store/migrations/9999_next.sql").write_text(migration)
+    return folder
+
+
+def write_executable(path: Path, code: Path) -> Path:
+    """Write a file that starts the code in a folder as the packaged executable starts its own."""
+    pythonpath = f"{code}{os.pathsep}{SITECUSTOMIZE_DIR}"
+    path.write_text(
+        f'#!/bin/sh\nexport HEARTH_EXECUTABLE="$0" PYTHONPATH="{pythonpath}"\n'
+        f'exec "{sys.executable}" -P -m hearth "$@"\n'
+    )
+    path.chmod(0o755)
+    return path

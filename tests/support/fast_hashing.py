@@ -1,0 +1,15 @@
+"""Passwords with the fastest hash. The normal one needs a tenth of a second of CPU time."""
+
+from argon2 import PasswordHasher
+from argon2.profiles import CHEAPEST
+
+from hearth.actions.users.auth import login
+
+
+def enable() -> None:
+    """Hash new passwords of this process and its forks with the fastest settings.
+
+    `tests/integration/users/auth/test_login.py` checks the normal settings.
+    """
+    login._hasher = PasswordHasher.from_parameters(CHEAPEST)
+    login._DUMMY_HASH = login._hasher.hash("nobody")

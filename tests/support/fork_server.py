@@ -1,0 +1,246 @@
+"""Starts the `hearth` command as a fork of a process that has already imported its code.
+
+A new Python process needs half a second of CPU time to import the code, and the tests start
+hundreds. A fork behaves like the command: it has its own arguments, environment, streams, signals
+and exit code. Calls that need more (a prefix or descriptors), and calls before `enable`, start a
+new process.
+"""
+
+import atexit
+import contextlib
+import gc
+import importlib
+import json
+import os
+import signal
+import socket
+import subprocess
+import sys
+import threading
+from functools import cache
+from pathlib import Path
+from typing import IO
+
+from tests.support.paths import SITECUSTOMIZE_DIR
+
+_MAX_REQUEST_BYTES = 1 << 18
+_INT_BYTES = 8
+"""Format of the numbers on the pipe: a process ID or an exit code."""
+
+_LAZY_IMPORTS = "PIL.Image", "aiortc", "psycopg", "pywebpush", "redis.asyncio", "regex", "webauthn"
+"""Large packages that many servers would import at first use."""
+
+_SYSTEM_CA_FILE = os.environ.get("SSL_CERT_FILE")
+_SMALL_CA_FILE = Path("/etc/ssl/certs/ISRG_Root_X2.pem")
+"""Replaces the system's CA bundle, which takes 0.1 s to parse for each TLS context.
+
+Test servers reach no public host, but the S3 client rejects an empty trust store.
+"""
+
+_enabled = False
+_server_lock = threading.Lock()
+_server: "_ForkServer | None" = None
+
+
+def enable() -> None:
+    """Start commands by forking from now on. The first command starts the parent process."""
+    global _enabled
+    _enabled = True
+
+
+class ForkedProcess:
+    """A running command, with the part of `subprocess.Popen` that tests use."""
+
+    def __init__(self, life: socket.socket, stdout: IO[str] | None) -> None:
+        self._life = life
+        self.stdout = stdout
+        self.returncode: int | None = None
+        self.pid = _read_int(life.recv(_INT_BYTES))
+
+    def poll(self) -> int | None:
+        """Return the exit code (negative for a signal), or None while the process runs."""
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            self.wait(0)
+        return self.returncode
+
+    def wait(self, timeout: float | None = None) -> int:
+        """Wait for the exit code. Raises subprocess.TimeoutExpired."""
+        if self.returncode is None:
+            self._life.settimeout(timeout)
+            try:
+                self.returncode = _read_int(self._life.recv(_INT_BYTES))
+            except (TimeoutError, BlockingIOError):
+                raise subprocess.TimeoutExpired("hearth", timeout or 0) from None
+            self._life.close()
+        return self.returncode
+
+    def send_signal(self, number: int) -> None:
+        """Send a signal if the process still runs."""
+        if self.poll() is None:
+            with contextlib.suppress(ProcessLookupError):  # It has just ended.
+                os.kill(self.pid, number)
+
+    def kill(self) -> None:
+        """Send SIGKILL."""
+        self.send_signal(signal.SIGKILL)
+
+    def terminate(self) -> None:
+        """Send SIGTERM."""
+        self.send_signal(signal.SIGTERM)
+
+
+def _read_int(data: bytes) -> int:
+    if len(data) != _INT_BYTES:
+        raise RuntimeError("who waits for the command's end ended itself")
+    return int.from_bytes(data, signed=True)
+
+
+AnyProcess = subprocess.Popen[str] | ForkedProcess
+
+
+def start(
+    words: list[str],
+    env: dict[str, str],
+    stderr: IO[bytes],
+    *,
+    stdin: IO[bytes] | None = None,
+    stdout: IO[bytes] | None = None,
+    prefix: tuple[str, ...] = (),
+    passed: tuple[int, ...] = (),
+) -> AnyProcess:
+    """Start `hearth WORDS`. Without `stdout`, output goes to a pipe."""
+    global _server
+    pythonpath = filter(None, [str(SITECUSTOMIZE_DIR), env.get("PYTHONPATH")])
+    env = {**env, "PYTHONPATH": os.pathsep.join(pythonpath)}
+    if _enabled and env.get("SSL_CERT_FILE") == _SYSTEM_CA_FILE and _SMALL_CA_FILE.exists():
+        env |= {"SSL_CERT_FILE": str(_SMALL_CA_FILE), "SSL_CERT_DIR": ""}
+    if prefix or passed or not _enabled:
+        command = [*prefix, sys.executable, "-m", "hearth", *words]
+        out = subprocess.PIPE if stdout is None else stdout
+        return subprocess.Popen(
+            command, stdin=stdin, stdout=out, stderr=stderr, text=True, env=env, pass_fds=passed
+        )
+    with _server_lock:
+        _server = _server or _ForkServer()
+    return _server.start(words, env, stdin, stdout, stderr)
+
+
+class _ForkServer:
+    """The client side of the process that forks."""
+
+    def __init__(self) -> None:
+        self._line, far = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
+        with far:
+            self._process = subprocess.Popen(
+                [sys.executable, "-m", "tests.support.fork_server", str(far.fileno())],
+                stdin=subprocess.DEVNULL,
+                stdout=subprocess.DEVNULL,
+                pass_fds=[far.fileno()],
+            )
+        atexit.register(self._end)
+
+    def start(
+        self,
+        words: list[str],
+        env: dict[str, str],
+        stdin: IO[bytes] | None,
+        stdout: IO[bytes] | None,
+        stderr: IO[bytes],
+    ) -> ForkedProcess:
+        life, far = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
+        with contextlib.ExitStack() as stack:
+            stack.enter_context(far)
+            nothing = stack.enter_context(open(os.devnull, "r+b"))
+            pipe: IO[str] | None = None
+            if stdout is None:
+                read, write = os.pipe()
+                pipe, stdout = open(read), stack.enter_context(open(write, "wb"))  # noqa: SIM115
+            streams = [each.fileno() for each in (stdin or nothing, stdout, stderr)]
+            asked = json.dumps({"words": words, "env": env, "cwd": os.getcwd()})
+            socket.send_fds(self._line, [asked.encode()], [*streams, far.fileno()])
+        return ForkedProcess(life, pipe)
+
+    def _end(self) -> None:
+        self._line.close()
+        self._process.wait()
+
+
+def _serve_forks(line: socket.socket) -> bool:
+    """Fork once for each request. Return True in the fork, and False when the requests end."""
+    while True:
+        data, descriptors, *_ = socket.recv_fds(line, _MAX_REQUEST_BYTES, 4)
+        if not data:
+            return False
+        if os.fork() == 0:
+            break
+        for each in descriptors:
+            os.close(each)
+    # Run between the tests and the command: report its exit code, which only its parent can read.
+    line.close()
+    *streams, told = descriptors
+    life = socket.socket(fileno=told)
+    signal.signal(signal.SIGCHLD, signal.SIG_DFL)
+    pid = os.fork()
+    if pid:
+        for each in streams:
+            os.close(each)
+        life.send(pid.to_bytes(_INT_BYTES, signed=True))
+        _, status = os.waitpid(pid, 0)
+        with contextlib.suppress(OSError):
+            life.send(os.waitstatus_to_exitcode(status).to_bytes(_INT_BYTES, signed=True))
+        os._exit(0)
+    life.close()
+    for number, each in enumerate(streams):
+        os.dup2(each, number)
+        os.close(each)
+    asked = json.loads(data)
+    os.chdir(asked["cwd"])
+    os.environ.clear()
+    os.environ.update(asked["env"])
+    sys.argv = ["hearth", *asked["words"]]
+    sys.orig_argv = [sys.executable, "-m", *sys.argv]  # A server restarts itself with these.
+    return True
+
+
+def _exit_fast(codes: list[int]) -> None:
+    """End with the command's exit code, if it has one. Unloading all modules would take 0.08 s."""
+    if codes:
+        with contextlib.suppress(OSError, ValueError):
+            sys.stdout.flush()
+            sys.stderr.flush()
+            os._exit(codes[0])
+
+
+def _main() -> None:
+    codes: list[int] = []
+    atexit.register(_exit_fast, codes)  # It runs after all threads and all other exit handlers.
+
+    import hearth.server.run  # noqa: F401
+    from hearth.cli import main
+    from hearth.net.rest import app, static
+    from tests.support import crash_injection, fast_hashing, hang_injection, loopback
+
+    loopback.enforce()
+    hang_injection.arm()
+    fast_hashing.enable()
+    for name in _LAZY_IMPORTS:
+        importlib.import_module(name)
+    # Read the thousand files of the web client once for all servers.
+    static.preload_assets = cache(static.preload_assets)
+    static.preload_assets()
+    app.StaticRoutes = cache(app.StaticRoutes)
+    app.StaticRoutes(bucket=None)
+    gc.freeze()
+    signal.signal(signal.SIGCHLD, signal.SIG_IGN)
+    if _serve_forks(socket.socket(fileno=int(sys.argv[1]))):
+        crash_injection.arm()
+        try:
+            main()
+        except SystemExit as end:
+            if isinstance(end.code, int):
+                codes.append(end.code)
+            raise
+
+
+if __name__ == "__main__":
+    _main()

@@ -1,0 +1,29 @@
+"""Directories without rows, as copies of one database. Migrating each takes much longer."""
+
+from functools import cache
+
+from hearth.store.metadata import SqlMetadataStore
+from hearth.store.sql.migrate import load_migrations, migrate
+from hearth.store.sql.sqlite import SqliteConnection, SqliteEngine
+
+
+@cache
+def new_database() -> bytes:
+    """Return the content of a migrated SQLite file without rows."""
+    connection = SqliteEngine(None).connect(write=True)
+    migrate(connection, SqliteEngine.keywords, load_migrations())
+    file = connection._raw.serialize()
+    connection.close()
+    return file
+
+
+class _TemplateCopy(SqliteEngine):
+    def connect(self, write: bool) -> SqliteConnection:
+        made = super().connect(write)
+        made._raw.deserialize(new_database())
+        return made
+
+
+async def memory_store() -> SqlMetadataStore:
+    """Open a directory without rows. It is lost after `close`."""
+    return await SqlMetadataStore.open_readonly(_TemplateCopy(None))

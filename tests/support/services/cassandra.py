@@ -1,0 +1,255 @@
+"""A real Cassandra for tests: one server for all test processes of this machine.
+
+The first process that needs it starts it, together with a keeper. The keeper ends the server once
+no test process is left, however these have ended.
+"""
+
+import atexit
+import fcntl
+import os
+import secrets
+import shutil
+import socket
+import subprocess
+import sys
+import tempfile
+import time
+from contextlib import suppress
+from functools import cache
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from tests.support.paths import ROOT
+from tests.support.requirements import CACHE, missing, slow_only
+from tests.support.services.coturn import free_port
+
+if TYPE_CHECKING:
+    from hearth.store.cassandra.connection import CassandraConnection
+
+PROGRAMS = CACHE / "cassandra-5.0.5"
+FOLDER = Path(tempfile.gettempdir()) / f"hearth-cassandra-{os.getuid()}"
+
+START_TIMEOUT_S = 180.0
+
+_SETTINGS = """
+cluster_name: hearth-test
+num_tokens: 1
+partitioner: org.apache.cassandra.dht.Murmur3Partitioner
+seed_provider:
+  - class_name: org.apache.cassandra.locator.SimpleSeedProvider
+    parameters: [{{seeds: "{seeds}"}}]
+listen_address: {host}
+rpc_address: {host}
+native_transport_port: {port}
+storage_port: {storage}
+endpoint_snitch: SimpleSnitch
+data_file_directories: [{folder}/data]
+commitlog_directory: {folder}/commitlog
+saved_caches_directory: {folder}/saved
+hints_directory: {folder}/hints
+cdc_raw_directory: {folder}/cdc
+commitlog_sync: periodic
+commitlog_sync_period: 10000ms
+disk_access_mode: standard
+memtable_heap_space: 64MiB
+memtable_offheap_space: 64MiB
+file_cache_enabled: false
+key_cache_size: 16MiB
+concurrent_reads: 8
+concurrent_writes: 8
+concurrent_compactors: 1
+commitlog_total_space: 256MiB
+commitlog_segment_size: 32MiB
+auto_snapshot: false
+auto_bootstrap: false
+"""
+
+_LOGGING = """
+<configuration><appender name="F" class="ch.qos.logback.core.FileAppender">
+<file>${cassandra.logdir}/system.log</file>
+<encoder><pattern>%-5level %d{HH:mm:ss.SSS} %logger{0} %msg%n</pattern></encoder></appender>
+<root level="WARN"><appender-ref ref="F"/></root></configuration>
+"""
+
+_EXPORTS = """
+java.base/jdk.internal.misc java.base/jdk.internal.ref java.base/sun.nio.ch
+java.management.rmi/com.sun.jmx.remote.internal.rmi java.rmi/sun.rmi.registry
+java.rmi/sun.rmi.server java.rmi/sun.rmi.transport.tcp java.sql/java.sql java.base/java.lang.ref
+java.base/java.lang.reflect java.base/jdk.internal.util jdk.unsupported/sun.misc
+"""
+
+_OPENS = """
+java.base/java.io java.base/java.lang java.base/java.lang.module java.base/java.lang.reflect
+java.base/java.math java.base/java.net java.base/java.nio java.base/java.util
+java.base/java.util.concurrent java.base/java.util.concurrent.atomic java.base/jdk.internal.loader
+java.base/jdk.internal.math java.base/jdk.internal.module java.base/jdk.internal.ref
+java.base/jdk.internal.reflect java.base/jdk.internal.util java.base/jdk.internal.util.jar
+java.base/sun.nio.ch java.base/sun.nio.fs jdk.management/com.sun.management.internal
+"""
+
+
+def _command(folder: Path) -> list[str]:
+    """Return the command of a small node that starts quickly."""
+    properties = {
+        "jdk.attach.allowAttachSelf": "true",
+        "java.io.tmpdir": folder,
+        "cassandra.logdir": folder,
+        "cassandra.config": f"file://{folder}/cassandra.yaml",
+        "logback.configurationFile": folder / "logback.xml",
+        "cassandra.storagedir": folder,
+        "cassandra.skip_wait_for_gossip_to_settle": 0,
+        "cassandra.ring_delay_ms": 100,
+        "cassandra.superuser_setup_delay_ms": 0,
+        "cassandra.disable_tcactive_openssl": "true",
+        "cassandra.jmx.local.port": 0,
+        "org.apache.cassandra.disable_mbean_registration": "true",
+        # Tests kill the process, but the machine keeps its page cache.
+        "cassandra.skip_sync": "true",
+        "io.netty.tryReflectionSetAccessible": "true",
+    }
+    return [
+        "java", "-Xms384M", "-Xmx768M", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
+        "-XX:MaxDirectMemorySize=128M", "-Xss512k", "-Xshare:auto", "-XX:-UsePerfData",
+        "-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote",
+        *(f"--add-exports={each}=ALL-UNNAMED" for each in _EXPORTS.split()),
+        *(f"--add-opens={each}=ALL-UNNAMED" for each in _OPENS.split()),
+        f"-javaagent:{PROGRAMS}/jamm-0.4.0.jar",
+        *(f"-D{name}={value}" for name, value in properties.items()),
+        "-cp", f"{folder}:{PROGRAMS}/*", "org.apache.cassandra.service.CassandraDaemon",
+    ]  # fmt: skip
+
+
+def start_node(
+    folder: Path, host: str, port: int, storage: int, seeds: list[str], more: str = ""
+) -> subprocess.Popen[bytes]:
+    """Start a node, with `more` lines in its settings."""
+    named = ",".join(f"{seed}:{storage}" for seed in seeds)
+    settings = _SETTINGS.format(host=host, port=port, storage=storage, seeds=named, folder=folder)
+    (folder / "cassandra.yaml").write_text(settings + more)
+    (folder / "logback.xml").write_text(_LOGGING)
+    with (folder / "output").open("wb") as output:
+        return subprocess.Popen(_command(folder), stdout=output, stderr=output)
+
+
+def require_programs() -> None:
+    """Skip or fail the test if Cassandra is not installed."""
+    slow_only("Cassandra")
+    if not PROGRAMS.is_dir() or shutil.which("java") is None:
+        missing("Cassandra")
+
+
+def _run_while_locked() -> None:
+    """Run the server until no test process holds the lock."""
+    folder = FOLDER / "node"
+    shutil.rmtree(folder, ignore_errors=True)
+    folder.mkdir()
+    port = free_port()
+    node = start_node(folder, "127.0.0.1", port, free_port(), ["127.0.0.1"])
+    ready = False
+    users = (FOLDER / "users").open("w")
+    while node.poll() is None:
+        if not ready and is_listening(port):
+            (FOLDER / "port").write_text(str(port))
+            ready = True
+        try:
+            fcntl.flock(users, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            break
+        except BlockingIOError:
+            time.sleep(0.2)
+    (FOLDER / "port").unlink(missing_ok=True)
+    if not ready and node.poll() is not None:
+        shutil.copy(folder / "output", FOLDER / "failure")
+    node.kill()
+    node.wait()
+    shutil.rmtree(folder, ignore_errors=True)
+
+
+def is_listening(port: int, host: str = "127.0.0.1") -> bool:
+    """Return whether a process listens on a port."""
+    try:
+        socket.create_connection((host, port), 1).close()
+    except OSError:
+        return False
+    return True
+
+
+@cache
+def port() -> int:
+    """Return the port of the server. It runs as long as this process."""
+    require_programs()
+    FOLDER.mkdir(mode=0o700, exist_ok=True)
+    users = (FOLDER / "users").open("w")
+    fcntl.flock(users, fcntl.LOCK_SH)  # Waits for the end of a server that nobody needed any more.
+    atexit.register(users.close)
+    with (FOLDER / "start").open("w") as start:
+        fcntl.flock(start, fcntl.LOCK_EX)
+        told, failure = FOLDER / "port", FOLDER / "failure"
+        if told.exists() and is_listening(int(told.read_text())):
+            return int(told.read_text())
+        told.unlink(missing_ok=True)
+        failure.unlink(missing_ok=True)
+        # The keeper outlives this process.
+        command = ["setsid", "--fork", sys.executable, "-m", "tests.support.services.cassandra"]
+        subprocess.run(command, cwd=ROOT, check=True)
+        end = time.monotonic() + START_TIMEOUT_S
+        while not told.exists():
+            assert not failure.exists(), failure.read_text()
+            assert time.monotonic() < end, "Cassandra does not start"
+            time.sleep(0.1)
+        return int(told.read_text())
+
+
+@cache
+def shared_connection() -> "CassandraConnection":
+    """Return a connection to a keyspace that all tests of this process share."""
+    from hearth.core.ports.errors import StorageUnavailableError
+    from hearth.store.cassandra.connection import CassandraConnection
+    from hearth.store.cassandra.url import KeyspaceLocation
+
+    made = CassandraConnection(KeyspaceLocation(("127.0.0.1",), f"t{secrets.token_hex(6)}", port()))
+    made.execute_ddl(
+        "CREATE KEYSPACE {} WITH replication ="
+        " {{'class': 'SimpleStrategy', 'replication_factor': 1}}"
+    )
+
+    def drop() -> None:
+        # Other test processes can use the server for hours, and each keyspace takes memory there.
+        with suppress(StorageUnavailableError):
+            made.execute_ddl("DROP KEYSPACE {}")
+        made.close()
+
+    atexit.register(drop)
+    return made
+
+
+def address() -> str:
+    """Return the address of the shared keyspace, as the setting `messages` has it."""
+    return f"cassandra://127.0.0.1:{shared_connection().location.port}/{shared_connection().location.keyspace}"
+
+
+def reset_keyspace() -> str:
+    """Return the address of the shared keyspace after deleting all of its rows.
+
+    This takes much less time than new tables.
+    """
+    from hearth.store.cassandra.keyspace import create_tables
+
+    shared = shared_connection()
+    create_tables(shared)
+    # Later owners write with later times.
+    newest = shared.all("SELECT epoch FROM {}.epochs WHERE log = 0 ORDER BY epoch DESC LIMIT 1")
+    at = ((newest[0][0] + 1) << 40) - 1 if newest else 0
+    for (part,) in shared.all("SELECT DISTINCT part FROM {}.changes"):
+        shared.all("DELETE FROM {}.changes USING TIMESTAMP ? WHERE part = ?", (at, part))
+    for key in shared.all("SELECT DISTINCT channel_id, bucket FROM {}.messages"):
+        where = "WHERE channel_id = ? AND bucket = ?"
+        shared.all(f"DELETE FROM {{}}.messages USING TIMESTAMP ? {where}", (at, *key))
+    for name in ("settled", "oldest"):
+        shared.all("DELETE FROM {}.server USING TIMESTAMP ? WHERE name = ?", (at, name))
+    for name in ("id", "lease"):
+        shared.all("DELETE FROM {}.server WHERE name = ? IF EXISTS", (name,))
+    return address()
+
+
+if __name__ == "__main__":
+    _run_while_locked()

@@ -1,0 +1,102 @@
+"""A pytest plugin that puts each test into one tier, and selects tests by tier and subject."""
+
+import re
+from functools import cache
+from pathlib import Path
+
+import pytest
+
+from tests.support import requirements
+
+TIERS = {"style": "make check", "fast": "make test", "slow": "make test-slow", "soak": "make soak"}
+"""The command of each tier. CI runs all but the last."""
+
+SUBJECTS = {
+    "api": r"operations|schemathesis|oauth|sign_in|interactions",
+    "backups": r"backup|restor|recovery|maintenance",
+    "bots": r"/conformance/",
+    "browser": r"/e2e/|browser",
+    "cluster": r"cluster|node|workers|/sim/",
+    "https": r"acme|prox|recipes|tls|test_setup",
+    "imports": r"import|export|claims",
+    "packages": r"/packages/",
+    "push": r"push|notifi",
+    "storage": r"/contract/|cassandra|postgres|bucket|test_move|test_addresses",
+    "upgrades": r"upgrade|rollback|new_version|going_back",
+    "voice": r"voice|/sfu/|test_turn|test_direct\.|rooms|firefox",
+}
+"""Patterns for test IDs. A test can have several subjects; one without any belongs to `other`."""
+
+SLOW_SERVERS = {"cassandra", "seaweedfs", "weed"}
+"""A parameter or fixture with one of these names makes a test slow."""
+
+SOAK_TESTS = {
+    "test_a_killed_move_continues",
+    "test_a_million_mutated_offers",
+    "test_a_million_mutated_packets",
+    "test_an_hour_of_upgrades",
+    "test_broken_uploads_get_an_answer_and_leave_nothing",
+    "test_kills_at_random_times_lose_nothing",
+    "test_many_rounds",
+    "test_mutated_packets_cause_no_errors",
+    "test_random_failures",
+    "test_red_works_for_an_hour",
+}
+"""The only tests that may be marked `soak`. Each has a short variant that CI runs."""
+
+
+def tier(item: pytest.Item) -> str:
+    """Return the tier of a test."""
+    if item.nodeid.startswith("tests/lint/"):
+        return "style"
+    return next((name for name in ("soak", "slow") if item.get_closest_marker(name)), "fast")
+
+
+def subjects(nodeid: str) -> set[str]:
+    """Return the subjects of a test."""
+    return {name for name, pattern in SUBJECTS.items() if re.search(pattern, nodeid)} or {"other"}
+
+
+def pytest_addoption(parser: pytest.Parser) -> None:
+    parser.addoption("--tier", choices=[*TIERS], help="run one tier (default: all but soak)")
+    parser.addoption(
+        "--subject", action="append", choices=[*SUBJECTS, "other"], help="run only these subjects"
+    )
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    requirements.running_tier = config.option.tier
+
+
+def pytest_itemcollected(item: pytest.Function) -> None:
+    """Mark the tests that their folder or their storage server makes slow."""
+    values = item.callspec.params.values() if hasattr(item, "callspec") else ()
+    names = {*item.fixturenames, *(value for value in values if isinstance(value, str))}
+    if names & SLOW_SERVERS or item.nodeid.startswith("tests/packages/"):
+        item.add_marker(pytest.mark.slow)
+
+
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Function]) -> None:
+    """Keep the tests of the chosen tier and subjects."""
+    if hidden := {item.originalname for item in items if tier(item) == "soak"} - SOAK_TESTS:
+        raise pytest.UsageError(
+            f"CI would never run {', '.join(sorted(hidden))}: mark it as slow,"
+            " or add a short variant and list it in SOAK_TESTS"
+        )
+    selected = {item: _is_selected(item, config) for item in items}
+    config.hook.pytest_deselected(items=[item for item in items if not selected[item]])
+    items[:] = [item for item in items if selected[item]]
+
+
+def _is_selected(item: pytest.Item, config: pytest.Config) -> bool:
+    if config.option.subject and subjects(item.nodeid).isdisjoint(config.option.subject):
+        return False
+    if config.option.tier is None:
+        return tier(item) != "soak"
+    return tier(item) == config.option.tier or (config.option.tier == "soak" and _scales(item.path))
+
+
+@cache
+def _scales(file: Path) -> bool:
+    """Return whether a file has random tests that take more rounds in `make soak`."""
+    return "\nfrom tests.support.sizes import " in file.read_text(encoding="utf-8")

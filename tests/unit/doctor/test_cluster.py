@@ -1,0 +1,98 @@
+"""The findings of `hearth doctor cluster`, and clocks that differ."""
+
+from typing import Any
+
+import pytest
+from msgspec.structs import replace
+
+from hearth.commands.doctor.cluster import evaluate_cluster
+from hearth.core.cluster.status import ClusterStatus, NodeLoad, NodeStatus
+from hearth.core.ports.errors import StorageOpenError
+from hearth.server.cluster.agent import MAX_DATABASE_SKEW_S, check_clock
+
+ADDRESSES = ("10.0.0.1:7000", "10.0.0.2:7000", "10.0.0.3:7000")
+WORK = NodeLoad(("gateway", "rest", "voice", "jobs"), None, 12, 0.001, 0.1, counters=True)
+NODES = [
+    NodeStatus(f"node{number}", at, votes=True, work=WORK) for number, at in enumerate(ADDRESSES, 1)
+]
+WELL = ClusterStatus("node1", ADDRESSES[0], NODES, [], ADDRESSES[1], 4, 1_790_000_000, 0.1, "")
+
+
+def last_with(**change: Any) -> list[NodeStatus]:
+    """Return the nodes, of which the last one has other work."""
+    return [*NODES[:2], replace(NODES[2], work=replace(WORK, **change))]
+
+
+def test_a_node_without_jobs_need_not_be_able_to_take_over() -> None:
+    *others, last = last_with(roles=("gateway",))
+    found = evaluate_cluster(replace(WELL, nodes=[*others, replace(last, able=False)]), ADDRESSES)
+    assert {each.state for each in found} == {"ok"}
+
+
+def test_missing_and_single_roles_are_named() -> None:
+    roles = [("rest", "jobs", "voice"), ("rest", "jobs"), ("rest",)]
+    nodes = [replace(NODES[i], work=replace(WORK, roles=each)) for i, each in enumerate(roles)]
+    assert [
+        (each.state, each.text)
+        for each in evaluate_cluster(replace(WELL, nodes=nodes), ())
+        if each.todo
+    ] == [
+        ("trouble", "No node has the role gateway: clients cannot connect."),
+        ("warning", "Only one node has the role voice. If it fails, nobody can talk in calls."),
+    ]
+
+
+def test_a_cluster_without_problems_needs_nothing() -> None:
+    found = evaluate_cluster(WELL, ADDRESSES)
+    assert {each.state for each in found} == {"ok"}
+    assert not any(each.todo for each in found)
+
+
+@pytest.mark.parametrize(
+    ("change", "subject", "state", "todo"),
+    [
+        ({"owner": None}, "owner", "trouble", "within 5 seconds"),
+        (
+            {"owner": None, "nodes": NODES[:1], "lost_voters": [*ADDRESSES[1:]]},
+            "owner",
+            "trouble",
+            "Start Hearth at 10.0.0.2:7000 and 10.0.0.3:7000",
+        ),
+        ({"nodes": NODES[:2]}, "nodes", "warning", "Start Hearth there"),
+        ({"nodes": NODES[:2], "lost_voters": [ADDRESSES[2]]}, "votes", "warning", "three nodes"),
+        ({"nodes": [*NODES[:2], replace(NODES[2], work=None)]}, "links", "warning", "Allow TCP"),
+        ({"nodes": last_with(lag_s=None)}, "links", "warning", "from there to 10.0.0.2:7000"),
+        ({"nodes": last_with(lag_s=2.0)}, "links", "warning", "add workers"),
+        ({"nodes": [replace(NODES[1], work=replace(WORK, lag_s=None))]}, "links", "trouble", "TCP"),
+        ({"nodes": last_with(counters=False)}, "counters", "warning", "Set counters"),
+        ({"database": "It is away."}, "database", "trouble", "hearth doctor database"),
+        ({"ahead_s": -5.0}, "clock", "warning", "Set both clocks"),
+        ({"copy": "It is not complete yet."}, "messages", "warning", "hearth doctor messages"),
+        ({"fault": "disk full"}, "health", "warning", "Free space"),
+        ({"fault": "disk full", "owner": ADDRESSES[0]}, "health", "trouble", "Free space"),
+        (
+            {"nodes": [*NODES[:2], replace(NODES[2], able=False)]},
+            "nodes",
+            "warning",
+            "`hearth doctor cluster` there",
+        ),
+    ],
+)
+def test_each_problem_has_a_remedy(
+    change: dict[str, Any], subject: str, state: str, todo: str
+) -> None:
+    [found] = [
+        each
+        for each in evaluate_cluster(replace(WELL, **change), ADDRESSES)
+        if each.subject == subject
+    ]
+    assert found.state == state
+    assert todo in found.todo
+
+
+def test_a_node_with_a_wrong_clock_cannot_join() -> None:
+    check_clock(MAX_DATABASE_SKEW_S - 1)
+    with pytest.raises(StorageOpenError, match="60 s ahead of the clock of the database"):
+        check_clock(60.0)
+    with pytest.raises(StorageOpenError, match="60 s behind the clock of the database"):
+        check_clock(-60.0)

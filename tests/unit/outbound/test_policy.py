@@ -1,0 +1,201 @@
+"""Requests to other servers reach public hosts and those that the operator allows."""
+
+import subprocess
+import sys
+from collections.abc import AsyncIterator
+
+import pytest
+from aiohttp import ClientSession, web
+from yarl import URL
+
+from hearth.net.outbound import policy
+from hearth.net.outbound.policy import BlockedHostError, OutboundPolicy, is_public_address
+
+ADDRESSES = {
+    "93.184.215.14": True,
+    "2606:2800:21f:cb07:6820:80da:af6b:8b2c": True,
+    "0.0.0.0": False,
+    "10.1.2.3": False,
+    "100.64.0.1": False,
+    "127.0.0.1": False,
+    "169.254.169.254": False,
+    "172.31.0.1": False,
+    "192.0.2.1": False,
+    "192.88.99.1": False,
+    "192.168.1.1": False,
+    "224.0.0.1": False,
+    "240.0.0.1": False,
+    "255.255.255.255": False,
+    "::": False,
+    "::1": False,
+    "2001:db8::1": False,
+    "3fff::1": False,
+    "fc00::1": False,
+    "fe80::1": False,
+    "fe80::1%eth0": False,
+    "fec0::1": False,
+    "ff0e::1": False,
+    "64:ff9b:1::1": False,
+    # IPv4 within IPv6: mapped, compatible, NAT64, 6to4, Teredo (server, then client).
+    "::ffff:93.184.215.14": True,
+    "::ffff:127.0.0.1": False,
+    "::93.184.215.14": True,
+    "::127.0.0.1": False,
+    "64:ff9b::93.184.215.14": True,
+    "64:ff9b::7f00:1": False,
+    "2002:5db8:d70e::1": True,
+    "2002:7f00:1::": False,
+    "2001:0:5db8:d70e:0:0:a247:28f1": True,
+    "2001:0:5db8:d70e:0:0:80ff:fffe": False,
+    "2001:0:7f00:1:0:0:a247:28f1": False,
+    # Text that is no address.
+    "": False,
+    "127.1": False,
+    "2130706433": False,
+    "example.org": False,
+}
+
+
+@pytest.mark.parametrize("address", ADDRESSES)
+def test_only_global_unicast_addresses_are_public(address: str):
+    assert is_public_address(address) is ADDRESSES[address]
+
+
+URLS = {
+    "https://example.org/": True,
+    "http://example.org:443/": True,
+    "https://example.org:8443/": False,
+    "https://93.184.215.14/": True,
+    "https://127.0.0.1/": False,
+    "https://[::ffff:127.0.0.1]/": False,
+    "http://127.1/": False,
+    "http://2130706433/": False,
+    "http://127.0.0.1./": False,
+    "ftp://example.org/": False,
+    "file:///etc/passwd": False,
+    # Allowed hosts.
+    "http://ntfy.lan/": True,
+    "http://NTFY.lan:443/": True,
+    "http://ntfy.lan:8090/": False,
+    "http://192.168.1.5:8090/": True,
+    "http://192.168.1.5/": False,
+    "http://[fd00::5]/": True,
+}
+
+
+@pytest.mark.parametrize("url", URLS)
+def test_a_url_names_an_allowed_port_and_host(url: str):
+    outside = OutboundPolicy(["ntfy.lan", "192.168.1.5:8090", "[fd00::5]"])
+    if URLS[url]:
+        outside.check_url(URL(url))
+    else:
+        with pytest.raises(BlockedHostError):
+            outside.check_url(URL(url))
+
+
+SLOW = """
+import asyncio, threading
+from hearth.net.outbound.policy import OutboundPolicy as Outside
+
+async def main():
+    outside = Outside(look_up=lambda host: threading.Event().wait())
+    try:
+        await asyncio.wait_for(outside.resolve("a.example", 80), 0.01)
+    except TimeoutError:
+        print("given up")
+
+asyncio.run(main())
+"""
+
+
+def test_a_silent_name_server_does_not_delay_the_end_of_the_process():
+    done = subprocess.run(
+        [sys.executable, "-c", SLOW], timeout=60, capture_output=True, text=True, check=True
+    )
+    assert (done.stdout, done.stderr) == ("given up\n", "")
+
+
+@pytest.mark.parametrize(
+    "host", ["bad.example", "www.bad.example", "WWW.Bad.Example.", "münchen.example"]
+)
+def test_rejected_domains_include_their_subdomains(host: str):
+    outside = OutboundPolicy(["bad.example"], blocked=["Bad.example", "münchen.example"])
+    with pytest.raises(BlockedHostError, match="operator"):
+        outside.check_url(URL(f"https://{host}/"))
+    outside.check_url(URL("https://notbad.example/"))
+
+
+NAMES = {
+    "public.example": ["93.184.215.14", "2606:2800:21f:cb07:6820:80da:af6b:8b2c"],
+    "internal.example": ["10.0.0.1"],
+    "both.example": ["93.184.215.14", "127.0.0.1"],
+    "ntfy.lan": ["127.0.0.1"],
+}
+
+
+async def test_every_address_of_a_name_must_be_public():
+    outside = OutboundPolicy(["ntfy.lan:8090"], NAMES.__getitem__)
+    assert await outside.resolve("public.example", 443) == NAMES["public.example"]
+    assert await outside.resolve("ntfy.lan", 8090) == ["127.0.0.1"]
+    for host in ("internal.example", "both.example", "ntfy.lan"):
+        with pytest.raises(BlockedHostError, match=host):
+            await outside.resolve(host, 443)
+
+
+async def _answer(request: web.Request) -> web.Response:
+    """Redirect to the address `to`, or tell the host that was asked."""
+    if to := request.query.get("to"):
+        raise web.HTTPFound(to)
+    return web.Response(text=request.host)
+
+
+async def _serve() -> AsyncIterator[int]:
+    """Yield the port of a server on this machine."""
+    app = web.Application()
+    app.router.add_get("/", _answer)
+    runner = web.AppRunner(app)
+    await runner.setup()
+    await web.TCPSite(runner, "127.0.0.1", 0).start()
+    yield runner.addresses[0][1]
+    await runner.cleanup()
+
+
+site, other = pytest.fixture(_serve, name="site"), pytest.fixture(_serve, name="other")
+
+
+async def _get(client: ClientSession, url: str, to: str = "") -> str:
+    async with client.get(url, params={"to": to}) as response:
+        return await response.text()
+
+
+async def test_a_redirect_is_checked_like_the_first_address(
+    site: int, other: int, monkeypatch: pytest.MonkeyPatch
+):
+    """All servers here are the test's own, so a broken check would reach nobody else."""
+    start = f"http://127.0.0.1:{site}"
+    outside = OutboundPolicy([f"127.0.0.1:{site}", f"ntfy.lan:{site}"], lambda host: ["127.0.0.1"])
+    async with outside.create_session() as client:
+        assert await _get(client, start, f"http://ntfy.lan:{site}/") == f"ntfy.lan:{site}"
+        with pytest.raises(BlockedHostError, match="Port"):
+            await _get(client, start, f"http://127.0.0.1:{other}/")
+        monkeypatch.setattr(policy, "DEFAULT_PORTS", (other,))
+        for host in ("127.0.0.1", "internal.example"):
+            with pytest.raises(BlockedHostError, match=host):
+                await _get(client, start, f"http://{host}:{other}/")
+
+
+async def test_a_proxy_gets_all_requests(site: int):
+    async def forward(request: web.BaseRequest) -> web.Response:
+        return web.Response(text=f"{request.method} {request.raw_path}")
+
+    proxy = web.ServerRunner(web.Server(forward))
+    await proxy.setup()
+    await web.TCPSite(proxy, "127.0.0.1", 0).start()
+    outside = OutboundPolicy(
+        proxy=f"http://127.0.0.1:{proxy.addresses[0][1]}", resolve_host=lambda host: ["127.0.0.1"]
+    )
+    async with outside.create_session() as client:
+        assert await _get(client, "http://a.example/b") == "GET http://a.example/b?to="
+        with pytest.raises(BlockedHostError):
+            await _get(client, f"http://127.0.0.1:{site}/")
+    await proxy.cleanup()

@@ -1,0 +1,77 @@
+"""Every accepted setting is applied somewhere, or is listed as inert and kept off the screens."""
+
+import re
+from functools import cache
+
+import pytest
+from msgspec.structs import fields
+
+from hearth.actions.all import MODULES
+from hearth.config.sections import Config
+from hearth.core.operations import OPERATIONS
+from hearth.core.permissions import PERMISSION_BITS
+from hearth.core.unsupported_params import UNSUPPORTED_PARAMS
+from tests.support.paths import ROOT
+from tests.support.setting_effects import CONTROLS, INERT_PERMISSIONS, SETTINGS
+
+assert MODULES
+
+SOURCE = ROOT / "hearth"
+
+
+@cache
+def words_in(*patterns: str) -> frozenset[str]:
+    """Return the identifiers in source files."""
+    texts = (path.read_text() for pattern in patterns for path in SOURCE.glob(pattern))
+    return frozenset(re.findall(r"\w+", " ".join(texts)))
+
+
+@pytest.mark.parametrize("operation", SETTINGS)
+def test_every_field_is_decided(operation: str) -> None:
+    shown, applied, inert = SETTINGS[operation]
+    decided = {*shown.split(), *" ".join((inert or {}).values()).split()}
+    decided |= {
+        row.parameter.partition(".")[0] for row in UNSUPPORTED_PARAMS if row.operation == operation
+    }
+    for path, names in (applied or {}).items():
+        for name in names.split():
+            decided.add(name.partition(":")[0])
+            assert name.rpartition(":")[2] in words_in(path), f"{path} does not apply {name}"
+    assert decided == {*OPERATIONS[operation].body.__struct_fields__}
+
+
+@pytest.mark.parametrize(
+    "operation", [name for name in SETTINGS if re.match(r"(update|set)_(guild|channel)", name)]
+)
+def test_every_effective_setting_has_a_control(operation: str) -> None:
+    shown, applied, _ = SETTINGS[operation]
+    effective = " ".join([shown, *(applied or {}).values()]).split()
+    controlled: set[str] = set()
+    for path, names in CONTROLS[operation].items():
+        for name in names.split():
+            controlled.add(name.partition(":")[0])
+            assert name.rpartition(":")[2] in words_in(f"web/src/{path}"), f"{path} lacks {name}"
+    assert controlled == {name.partition(":")[0] for name in effective}
+
+
+def test_screens_offer_no_inert_setting() -> None:
+    lists = (names for setting in SETTINGS.values() for names in (setting.inert or {}).values())
+    inert = {*" ".join(lists).split(), *INERT_PERMISSIONS}
+    homonyms = {"afk_timeout", "flags", "mode", "region", "splash", "tags", "theme"}
+    screens = words_in("web/src/**/*.tsx", "web/src/parts/permissionWords.ts")
+    assert (inert - homonyms) & screens == set()
+
+
+def test_every_other_permission_is_checked() -> None:
+    checked = words_in(
+        "actions/**/*.py", "net/voice/*.py", "core/voice/permissions.py", "core/command_*.py"
+    )
+    assert PERMISSION_BITS.keys() - checked == {*INERT_PERMISSIONS}
+
+
+def test_every_option_of_the_config_file_is_read() -> None:
+    read = words_in(
+        "server/*.py", "commands/*.py", "net/**/*.py", "store/**/*.py", "config/derived.py"
+    )
+    sections = (getattr(section.type, "__struct_fields__", ()) for section in fields(Config))
+    assert {option for section in sections for option in section} - read == set()

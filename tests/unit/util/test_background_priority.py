@@ -1,0 +1,56 @@
+"""Work without hurry lets the calls of clients pass."""
+
+import asyncio
+
+import pytest
+
+from hearth.runtime.load import MAX_WAIT_S, LoadTracker
+
+
+async def test_other_work_waits_for_running_calls() -> None:
+    calls = LoadTracker()
+    await asyncio.wait_for(calls.wait_for_idle(), MAX_WAIT_S)
+    with calls:
+        with calls:
+            waiting = asyncio.create_task(calls.wait_for_idle())
+            await asyncio.sleep(0)
+            await asyncio.sleep(0)
+        assert not waiting.done()
+    await waiting
+
+
+async def test_calls_without_end_delay_other_work_only_for_a_moment() -> None:
+    calls = LoadTracker()
+    with calls:
+        async with asyncio.timeout(10):
+            await calls.wait_for_idle()
+        assert calls.running == 1
+    assert calls.running == 0
+
+
+async def test_patient_work_goes_on_after_the_call_or_notes_the_crowd() -> None:
+    calls = LoadTracker()
+    with calls:
+        waiting = asyncio.create_task(calls.yield_if_due())
+        await asyncio.sleep(0)
+        assert not waiting.done()
+    await waiting
+    assert not calls.is_saturated
+    with calls:
+        async with asyncio.timeout(10):
+            while not calls.is_saturated:
+                await calls.yield_if_due()
+    async with asyncio.timeout(10):
+        while calls.is_saturated:
+            await calls.yield_if_due()
+
+
+def test_a_server_is_in_use_while_calls_are_frequent(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("hearth.runtime.load.RATE_WINDOW_S", 1e-9)
+    calls = LoadTracker()
+    assert not calls.is_busy
+    for _ in range(100):
+        with calls:
+            pass
+    assert calls.is_busy
+    assert not calls.is_busy

@@ -1,0 +1,27 @@
+"""Launchers of two versions agree on the sockets of each worker."""
+
+from msgspec.structs import replace
+
+from hearth.server.workers.reexec import WorkerProcess, adopt_workers, build_handover
+
+WORKERS = {100 + place: WorkerProcess(place, place, 0.0) for place in range(4)}
+
+
+def places(workers: dict[int, WorkerProcess]) -> list[int]:
+    return [worker.place for worker in workers.values()]
+
+
+def test_a_successor_of_this_version_keeps_all_slots():
+    for node in True, False:
+        assert adopt_workers(build_handover([], [], [], WORKERS, node=node), node=node) == WORKERS
+
+
+def test_an_earlier_version_finds_only_slots_that_it_has():
+    assert places(build_handover([], [], [], WORKERS, node=False).running) == [0, 1, 1, 2]
+    assert build_handover([], [], [], WORKERS, node=True).running == WORKERS
+
+
+def test_the_first_sockets_of_an_earlier_version_need_a_worker():
+    earlier = replace(build_handover([], [], [], {}, node=False), running=WORKERS)
+    assert places(adopt_workers(earlier, node=False)) == [0, 2, 3, 4]
+    assert adopt_workers(earlier, node=True) == WORKERS
