@@ -113,7 +113,7 @@ def create_voice_gateway(
         if config.voice.processes:
             module = await asyncio.to_thread(import_module, "hearth.sfu.processes")
             udp = [bind(number) for number in range(config.voice.processes)]
-            media = module.Processes(listener, udp, settings)
+            media = module.MediaProcessPool(listener, udp, settings)
         else:
             module = await asyncio.to_thread(import_module, "hearth.sfu.media")
             media = module.open_media(listener, bind(0), settings)
