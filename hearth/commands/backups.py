@@ -12,10 +12,11 @@ import click
 import msgspec
 
 from hearth.commands.admin.backups import lock_empty_directory, print_restore_result
-from hearth.commands.admin.client import AdminClient, format_size, pluralize, setup_command
+from hearth.commands.admin.client import AdminClient, setup_command
 from hearth.commands.admin.stored_settings import load_stored_settings
 from hearth.commands.config import report_errors, require_data
 from hearth.commands.file_ownership import preserve_ownership
+from hearth.commands.formatting import format_size, pluralize
 from hearth.commands.restore_options import find_newer_data, newer_option, revive_option
 from hearth.config import Config, ConfigError
 from hearth.config.load import parse_option

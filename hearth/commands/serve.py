@@ -1,17 +1,36 @@
-"""`hearth serve`: run the server."""
+"""`hearth serve`: loads the configuration and chooses how to run the server.
+
+A new server first offers its setup page (`setup_page`). With several workers or in a cluster, this
+process becomes the supervisor (`workers`). Otherwise it runs `hearth.server.run.serve` itself.
+
+The server's modules take about a second to import, and every `hearth` command loads this file.
+That is why the functions import them locally.
+"""
 
 import logging
 import sys
 from pathlib import Path
+from typing import NamedTuple
 
 import click
 
 from hearth.commands.config import load_config, load_explicit_values, report_errors
 from hearth.commands.file_ownership import preserve_ownership
 from hearth.commands.setup_page import serve_with_setup, should_offer_setup
+from hearth.config import Config
 from hearth.config.file_permissions import find_permission_problems
 from hearth.util import logs
 from hearth.util.memory import gc_paused
+
+logger = logging.getLogger(__name__)
+
+
+class _Options(NamedTuple):
+    """The command line, which the setup page needs in order to reload the configuration."""
+
+    config_file: Path | None
+    data_dir: str | None
+    listen: str | None
 
 
 @click.command()
@@ -25,50 +44,61 @@ from hearth.util.memory import gc_paused
 )
 def serve(config: Path | None, data: str | None, listen: tuple[str, ...]) -> None:
     """Run the server until SIGTERM or SIGINT."""
-    # These modules take a second to load, and other commands do not need them.
     with gc_paused():
-        from hearth.commands.workers import get_worker_count, serve_with_workers
+        from hearth.server.upgrades.restart import exec_on_restart
+
+    options = _Options(config, data, ",".join(listen) or None)
+    settings = load_config(*options)
+    logs.setup(settings.log.level)
+    for problem, remedy in find_permission_problems(settings):
+        logger.warning("%s %s", problem, remedy)
+    with report_errors(settings), exec_on_restart(), preserve_ownership(settings.server.data):
+        _serve_with_recovery(settings, options)
+
+
+def _serve_with_recovery(config: Config, options: _Options) -> None:
+    """Run the server. Restores and rollbacks happen before or after, with the stores closed."""
+    with gc_paused():
         from hearth.server.backups.apply_recovery import apply_recovery, resume_recovery
-        from hearth.server.run import run
-        from hearth.server.run import serve as serve_until_stopped
         from hearth.server.upgrades.migration import require_expected_data
-        from hearth.server.upgrades.restart import (
-            exec_on_restart,
-            is_recovery_requested,
-            request_restart,
-        )
+        from hearth.server.upgrades.restart import is_recovery_requested, request_restart
         from hearth.server.workers.orphans import wait_for_orphans
         from hearth.server.workers.reexec import is_dry_run, is_successor
 
-    options = config, data, ",".join(listen) or None
-    settings = load_config(*options)
-    logs.setup(settings.log.level)
-    for text, remedy in find_permission_problems(settings):
-        logging.getLogger(__name__).warning("%s %s", text, remedy)
+    require_expected_data(config)
+    # During a rolling restart or its dry run, the old processes still have the stores open.
+    is_cold_start = not (is_successor() or is_dry_run())
+    if is_cold_start:
+        wait_for_orphans(config)
+        if resume_recovery(config):  # A rollback has replaced the executable.
+            request_restart()
+            return
+    exit_code = _serve_until_stopped(config, options, is_cold_start=is_cold_start)
+    if exit_code:
+        sys.exit(exit_code)
+    if is_recovery_requested():
+        apply_recovery(config)
 
-    def ready(address: str) -> None:
-        click.echo(f"ready {address}")
 
-    def claim(link: str) -> None:
-        # Scripts read standard output, and the log is kept, so the link goes to neither.
-        click.echo(f"There is no account yet. Create yours within a day: {link}", err=True)
+def _serve_until_stopped(config: Config, options: _Options, *, is_cold_start: bool) -> int:
+    """Run the server in the mode that the configuration calls for, and return the exit code."""
+    with gc_paused():
+        from hearth.commands.workers import get_worker_count, serve_with_workers
+        from hearth.server.run import run, serve
 
-    with report_errors(settings), exec_on_restart(), preserve_ownership(settings.server.data):
-        require_expected_data(settings)
-        count = get_worker_count(settings)
-        is_restart = is_successor() or is_dry_run()
-        if not is_restart:
-            wait_for_orphans(settings)
-            if resume_recovery(settings):
-                request_restart()
-                return
-        if not is_restart and should_offer_setup(settings, load_explicit_values(*options)):
-            if code := serve_with_setup(lambda: load_config(*options), ready, claim):
-                sys.exit(code)
-        elif count > 1 or settings.cluster.address or is_restart:
-            if code := serve_with_workers(settings, count, ready, claim):
-                sys.exit(code)
-        else:
-            run(lambda: serve_until_stopped(settings, ready, claim))
-        if is_recovery_requested():
-            apply_recovery(settings)
+    if is_cold_start and should_offer_setup(config, load_explicit_values(*options)):
+        return serve_with_setup(lambda: load_config(*options), _print_ready, _print_claim_link)
+    worker_count = get_worker_count(config)
+    if worker_count > 1 or config.cluster.address or not is_cold_start:
+        return serve_with_workers(config, worker_count, _print_ready, _print_claim_link)
+    run(lambda: serve(config, _print_ready, _print_claim_link))
+    return 0
+
+
+def _print_ready(url: str) -> None:
+    click.echo(f"ready {url}")  # Scripts wait for this line, so its format must not change.
+
+
+def _print_claim_link(link: str) -> None:
+    # The link is a secret. Keep it out of stdout, which scripts read, and out of the logger.
+    click.echo(f"There is no account yet. Create yours within a day: {link}", err=True)

@@ -44,7 +44,8 @@ def serve_with_setup(
     runs until the page has closed.
     """
     from hearth.commands.workers import get_worker_count, serve_with_workers
-    from hearth.server.run import StopSignal, run, serve
+    from hearth.server.run import run, serve
+    from hearth.server.shutdown import StopSignal
     from hearth.server.tls.setup_page import SetupPage
     from hearth.server.workers.supervisor import EXIT_RESTART, Worker
 

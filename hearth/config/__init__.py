@@ -1,7 +1,6 @@
 """The settings of Hearth: `sections` defines them, `load` reads them, `docs` describes them."""
 
 from hearth.config.load import ConfigError, env_var_name, load
-from hearth.config.reach import TlsConfig
 from hearth.config.sections import (
     SECTIONS,
     Config,
@@ -13,6 +12,7 @@ from hearth.config.sections import (
     RegistrationConfig,
     ServerConfig,
     StorageConfig,
+    TlsConfig,
     VoiceConfig,
 )
 from hearth.config.values import Ip, Network

@@ -3,8 +3,7 @@
 from pathlib import Path
 from typing import Any
 
-from hearth.config.reach import TlsConfig
-from hearth.config.sections import ServerConfig
+from hearth.config.sections import ServerConfig, TlsConfig
 from hearth.util.addresses import wildcard_host
 from hearth.util.hosts import format_host_port, format_origin, is_private
 

@@ -11,8 +11,7 @@ import msgspec
 from msgspec.structs import FieldInfo
 
 from hearth.config.load import describe_type, env_var_name, get_meta
-from hearth.config.sections import SECTIONS
-from hearth.config.sso import SsoConfig
+from hearth.config.sections import SECTIONS, SsoConfig
 
 _ALL_SECTIONS = {**SECTIONS, "sso.ID": SsoConfig}
 """Every kind of section."""

@@ -12,12 +12,9 @@ import msgspec
 from msgspec import Meta
 
 from hearth.config import derived
-from hearth.config.backups import check_backup_values
 from hearth.config.derived import ConfigValues
-from hearth.config.reach import Host, PrivateHost
-from hearth.config.sections import SECTIONS, Config
-from hearth.config.sso import PROVIDER_ID_PATTERN, SsoConfig
-from hearth.config.values import Ip, IpPort, Network
+from hearth.config.sections import SECTIONS, Config, SsoConfig
+from hearth.config.values import PROVIDER_ID_PATTERN, Host, Ip, IpPort, Network, PrivateHost
 
 
 class ConfigError(Exception):
@@ -94,8 +91,11 @@ def build_config(values: ConfigValues) -> Config:
             f"Section [storage] needs {' and '.join(missing)} with files in a bucket. You can also"
             f" set {variables} in the environment."
         )
-    if fault := check_backup_values(values["backups"]):
-        raise ConfigError(fault)
+    if values["backups"].get("place") and not values["backups"].get("public_keys"):
+        raise ConfigError(
+            "Section [backups] needs public_keys with place. Create a key with: hearth backups key"
+            " FILE"
+        )
     _check_cluster(values)
     if problem := derived.check_tls_names(values):
         raise ConfigError(problem)

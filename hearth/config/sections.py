@@ -9,16 +9,10 @@ from typing import Annotated, Literal
 
 from msgspec import Meta, Struct, field
 
-from hearth.config.applications import ApplicationsConfig
-from hearth.config.backups import BackupsConfig
-from hearth.config.console import ConsoleConfig
-from hearth.config.discovery import DiscoveryConfig
-from hearth.config.imports import ImportsConfig
-from hearth.config.interactions import InteractionsConfig
-from hearth.config.moderation import ModerationConfig
-from hearth.config.reach import SetupConfig, TlsConfig
-from hearth.config.sso import SsoConfig
 from hearth.config.values import (
+    AcmeDirectoryUrl,
+    AgePublicKey,
+    BackupUrl,
     Boolean,
     BucketEndpoint,
     BucketKeyId,
@@ -26,13 +20,18 @@ from hearth.config.values import (
     BucketSecret,
     Bytes,
     CassandraUrl,
+    ClientId,
+    ClientSecret,
     ContactAddress,
     Domain,
     FileBackend,
     FilePath,
     FileType,
+    Fingerprint,
     GuildId,
+    IssuerUrl,
     Kbps,
+    KeyFile,
     ListenAddress,
     MediaIp,
     NodeAddress,
@@ -41,24 +40,40 @@ from hearth.config.values import (
     Origin,
     OutboundHost,
     Password,
+    PeriodCount,
     PostgresUrl,
+    PrivateHosts,
+    ProviderName,
     PublicEndpoint,
+    RedirectAddress,
     Region,
     ReleaseKey,
     ReleaseUrl,
+    RequestRate,
+    ResponseSeconds,
+    RetentionHours,
+    RootFile,
     Seconds,
     Secret,
     SenderAddress,
+    SetupHost,
+    SetupPort,
+    SftpKey,
     SmtpHost,
     SmtpPort,
     SmtpUser,
     StunAddress,
+    TimeOfDay,
+    TlsHost,
     TrustedProxy,
     TurnUrl,
     UdpAddress,
     ValkeyUrl,
     WorkerCount,
 )
+from hearth.util.hosts import is_private
+
+LETS_ENCRYPT = "https://acme-v02.api.letsencrypt.org/directory"
 
 
 class ServerConfig(Struct, frozen=True, kw_only=True):
@@ -126,6 +141,89 @@ class HttpConfig(Struct, frozen=True, kw_only=True):
     sockets and trusted proxies."""
 
 
+class TlsConfig(Struct, frozen=True, kw_only=True):
+    """[HTTPS](https.md) without a proxy. Set `names`, or `certificate` and `key`.
+
+    Every TCP address of `listen` then uses TLS 1.2 or later. A new certificate is used from the
+    next connection on. If it cannot be used, the log says why and the old certificate stays. From
+    14 days before a certificate expires without a successor, operators get an alert.
+    """
+
+    names: tuple[TlsHost, ...] = ()
+    """The domains or IP addresses of this server. Hearth gets a certificate for them and renews it.
+    With this setting, `listen` defaults to port 443 of every address, and `public_url` to the first
+    name. Write names with other letters than a to z in their `xn--` form."""
+
+    more_names: PrivateHosts = ()
+    """Further private names and addresses for a certificate of the server's own authority, such as
+    the address in a VPN. Other certificates ignore them. Links keep the first of `names`."""
+
+    issuer: Literal["auto", "acme", "own"] = "auto"
+    """The source of the certificate for `names`. `acme` is the authority of `acme_directory`, and
+    using it accepts its terms of service. `own` is an authority of this server for
+    [home networks](https.md#a-home-network). `auto` means `own` if all names are private, and
+    otherwise `acme`."""
+
+    acme_directory: AcmeDirectoryUrl = LETS_ENCRYPT
+    """The directory of an authority that speaks ACME. The default is Let's Encrypt."""
+
+    acme_root: RootFile | None = None
+    """File with the root certificate that `acme_directory` itself uses for HTTPS, in PEM. Only
+    private authorities need it."""
+
+    redirect: tuple[RedirectAddress, ...] = ()
+    """Addresses for plain HTTP beside `names`. They answer the authority, show the help page for
+    home networks, and send everyone else to HTTPS. If this is not set, Hearth tries port 80 of each
+    address on which it has port 443. An empty list in the settings turns that off."""
+
+    certificate: FilePath | None = None
+    """File with a certificate that you renew yourself, followed by the intermediate certificates,
+    in PEM. Hearth looks for a new file each second. [`hearth admin cert`](cli.md#hearth-admin)
+    creates one for tests."""
+
+    key: KeyFile | None = None
+    """File with the private key of the certificate, in PEM and without a password."""
+
+    @property
+    def uses_local_ca(self) -> bool:
+        """Whether the server's own authority issues its certificate."""
+        if not self.names or self.issuer == "acme":
+            return False
+        return self.issuer == "own" or all(map(is_private, self.names))
+
+    @property
+    def hosts(self) -> tuple[str, ...]:
+        """All names for which Hearth gets its certificate."""
+        more = self.more_names if self.uses_local_ca else ()
+        return tuple(dict.fromkeys(map(str, (*self.names, *more))))
+
+
+class SetupConfig(Struct, frozen=True, kw_only=True):
+    """The [setup page](install.md#the-first-start) of a new server.
+
+    Hearth offers the page if the data directory is new, and no setting says how people reach the
+    server. The page stores its choice in `tls/setup.toml` of the data directory. Your own settings
+    win over that file, and with `listen` it is ignored.
+    """
+
+    enabled: Boolean = True
+    """Whether a new server offers the page."""
+
+    host: SetupHost | None = None
+    """The only address of this machine that the page and its choices open to other machines. If it
+    is not set, the page uses the main address, and the choices use every address."""
+
+    port: SetupPort = 8080
+    """The port of the page. The server has the same port on 127.0.0.1 until you choose, and behind
+    a proxy."""
+
+    https_port: SetupPort = 443
+    """The port for HTTPS. Public authorities connect to ports 443 and 80 only."""
+
+    http_port: SetupPort = 80
+    """The port that sends visitors to HTTPS."""
+
+
 class MetricsConfig(Struct, frozen=True, kw_only=True):
     """Access to the [metrics](operate.md#metrics) at `/metrics`."""
 
@@ -158,6 +256,34 @@ class RegistrationConfig(Struct, frozen=True, kw_only=True):
     """The people who can create an account themselves. `open` means everyone, `invite` means people
     with an invite to a community of this server, and `closed` means no one. The operator can always
     create accounts, or a link for it (`hearth admin user create`, `hearth admin claim`)."""
+
+
+class ApplicationsConfig(Struct, frozen=True, kw_only=True):
+    """Applications and their bots."""
+
+    creators: Literal["everyone", "operators", "nobody"] = "everyone"
+    """The people who can create applications in the web client. `operators` means the accounts that
+    `hearth admin operator list` shows. Existing applications keep working, and `hearth admin bot
+    create` works with every value."""
+
+    per_person: Annotated[int, Meta(ge=1, le=1000, description="a number from 1 to 1000")] = 10
+    """The number of applications at which a person cannot create another one."""
+
+
+class DiscoveryConfig(Struct, frozen=True, kw_only=True):
+    """The list of communities on this server."""
+
+    enabled: Boolean = True
+    """Whether communities can choose to be listed. Everybody with an account here can find and join
+    a listed community. With `false`, no community is listed, and joining needs an invite."""
+
+
+class ConsoleConfig(Struct, frozen=True, kw_only=True):
+    """The operator's console in the web client."""
+
+    enabled: Boolean = True
+    """Whether operators can manage people, communities and the server in the web client. With
+    `false`, operators only get alerts, and all else needs `hearth admin`."""
 
 
 class StorageConfig(Struct, frozen=True, kw_only=True):
@@ -230,6 +356,64 @@ class StorageConfig(Struct, frozen=True, kw_only=True):
     s3_public_endpoint: PublicEndpoint | None = None
     """The URL at which clients reach the S3 server for direct downloads and uploads. If it is not
     set, they use the first URL of `s3_endpoint`."""
+
+
+class BackupsConfig(Struct, frozen=True, kw_only=True):
+    """Encrypted [backups](backups.md) on a schedule.
+
+    Hearth makes none until `place` and `public_keys` are set.
+    """
+
+    place: BackupUrl | None = None
+    """The folder, S3 bucket or SFTP folder that gets the backups. Each server needs a place of its
+    own. In an SFTP address, `/~/` means the home folder of the user."""
+
+    public_keys: tuple[AgePublicKey, ...] = ()
+    """The keys that backups are encrypted for. Each of their private keys can restore a backup.
+    `hearth backups key FILE` creates a pair. After a change, all files are sent again."""
+
+    at: tuple[TimeOfDay, ...] = ("03:00",)
+    """The times of the backups on each day, in the time zone of this machine. With an empty list,
+    only `hearth backups run` makes backups."""
+
+    keep_days: PeriodCount = 7
+    """The number of days whose last backup is kept. Days without a backup do not count."""
+
+    keep_weeks: PeriodCount = 4
+    """The number of weeks whose last backup is kept."""
+
+    keep_months: PeriodCount = 12
+    """The number of months whose last backup is kept. Deleted messages stay in backups for this
+    time."""
+
+    test_days: PeriodCount = 7
+    """Days between two test restores, each of which downloads a whole backup. 0 means that only
+    `hearth backups test` makes them."""
+
+    s3_endpoint: BucketEndpoint | None = None
+    """The URL of the S3 server for backups. If it is not set, Hearth uses Amazon's server of
+    `s3_region`."""
+
+    s3_region: BucketRegion = "us-east-1"
+    """The region of the bucket for backups. Many servers accept any value."""
+
+    s3_key_id: BucketKeyId | None = None
+    """The ID of the access key. The key must be able to list the bucket, and to read, write and
+    delete objects."""
+
+    s3_secret: BucketSecret | None = None
+    """The secret of the access key. The environment variable keeps it out of the settings file."""
+
+    sftp_key: SftpKey | None = None
+    """File with the private SSH key with which Hearth logs in, without a passphrase."""
+
+    sftp_password: Password | None = None
+    """The password with which Hearth logs in, if the SFTP server takes no key. The environment
+    variable keeps it out of the settings file."""
+
+    sftp_host_keys: tuple[Fingerprint, ...] = ()
+    """The fingerprints of the SFTP server's host keys. Hearth logs in only at a server with one of
+    these keys. `hearth backups list` prints the fingerprint that the server shows."""
 
 
 class MediaConfig(Struct, frozen=True, kw_only=True):
@@ -335,6 +519,25 @@ class VoiceConfig(Struct, frozen=True, kw_only=True):
     with `processes = 2` and port 8080, open UDP 8080 and 8081."""
 
 
+class PushConfig(Struct, frozen=True, kw_only=True):
+    """[Notifications](notifications.md#push-services) on devices where no client is open."""
+
+    contact: ContactAddress | None = None
+    """Your e-mail address, which push services get with each notification. They write to it if this
+    server causes problems. Apple refuses notifications without a contact. If `public_url` in
+    `[http]` is an `https` address with a domain, that address is the default."""
+
+    content: Literal["always", "encrypted", "never"] = "encrypted"
+    """Whether notifications contain names and the text of messages. `encrypted` means only where
+    the push service cannot read them, as in browsers. `always` includes Firebase and UnifiedPush
+    apps without keys. `never` means that devices learn only that there is something new. People can
+    also turn text off for themselves."""
+
+    fcm_account: FilePath | None = None
+    """The file with a Google service account, in JSON. Android apps that register with Firebase
+    Cloud Messaging then get notifications. Google learns which device gets one, and when."""
+
+
 class OutboundConfig(Struct, frozen=True, kw_only=True):
     """Requests that Hearth sends to other servers: to push services, to bots, for previews."""
 
@@ -381,6 +584,58 @@ class GifsConfig(Struct, frozen=True, kw_only=True):
     """A compatible server that gets the requests and the key instead of the provider."""
 
 
+class InteractionsConfig(Struct, frozen=True, kw_only=True):
+    """[Interactions](interactions.md): commands, buttons and forms that bots answer."""
+
+    by_http: Boolean = False
+    """Whether applications can get their interactions at an address of their own, instead of the
+    gateway. Everybody who owns an application can then make Hearth send requests. Addresses in your
+    own network must be in `allowed_hosts` of `[outside]`."""
+
+    answer_seconds: ResponseSeconds = 3
+    """The time that a bot has for its first answer. Raise it if your bots run on slow machines."""
+
+
+class ModerationConfig(Struct, frozen=True, kw_only=True):
+    """[Moderation](moderate.md) in communities."""
+
+    keep_deleted_hours: RetentionHours = 168
+    """The time for which channels, roles and messages that a moderator deleted can be restored, and
+    other actions undone. Afterwards they are erased. A change also counts for earlier deletions."""
+
+
+class ImportsConfig(Struct, frozen=True, kw_only=True):
+    """[Imports](import.md) of communities from other services."""
+
+    discord_client_id: ClientId | None = None
+    """The client ID of your application at Discord. With it and its secret, people can
+    [log in with Discord](import.md#authors-and-their-claims) to claim their messages."""
+
+    discord_client_secret: ClientSecret | None = None
+    """The client secret of that application. The environment variable keeps it out of the settings
+    file."""
+
+    discord_url: Origin = "https://discord.com"
+    """The address of Discord's API and login page. Bot tokens are sent there. Change it only to try
+    an import with a stand-in."""
+
+    discord_files_url: Origin = "https://cdn.discordapp.com"
+    """The address of Discord's images, emojis and stickers."""
+
+    requests_per_second: RequestRate = 40
+    """The most requests that Hearth sends with one bot token in a second. Discord allows 50 to most
+    bots. Lower the number if another program uses the same bot."""
+
+    slack_files: Boolean = True
+    """Whether an import from Slack downloads attachments and profile images from Slack's file
+    hosts, and GIFs from Giphy's. Turn it off on a server that cannot reach them.
+    """
+
+    slack_files_url: Origin | None = None
+    """An address that gets the requests for Slack's file hosts. Set it only to try an import with a
+    stand-in."""
+
+
 class EmailConfig(Struct, frozen=True, kw_only=True):
     """[E-mail](accounts.md#e-mail): digests of missed messages, password resets and warnings.
 
@@ -412,25 +667,6 @@ class EmailConfig(Struct, frozen=True, kw_only=True):
     text: Boolean = True
     """Whether digests may contain the text of messages. Every person can also turn it off for
     themselves. Without text, a digest has only the number of messages, and names nobody."""
-
-
-class PushConfig(Struct, frozen=True, kw_only=True):
-    """[Notifications](notifications.md#push-services) on devices where no client is open."""
-
-    contact: ContactAddress | None = None
-    """Your e-mail address, which push services get with each notification. They write to it if this
-    server causes problems. Apple refuses notifications without a contact. If `public_url` in
-    `[http]` is an `https` address with a domain, that address is the default."""
-
-    content: Literal["always", "encrypted", "never"] = "encrypted"
-    """Whether notifications contain names and the text of messages. `encrypted` means only where
-    the push service cannot read them, as in browsers. `always` includes Firebase and UnifiedPush
-    apps without keys. `never` means that devices learn only that there is something new. People can
-    also turn text off for themselves."""
-
-    fcm_account: FilePath | None = None
-    """The file with a Google service account, in JSON. Android apps that register with Firebase
-    Cloud Messaging then get notifications. Google learns which device gets one, and when."""
 
 
 class UpdatesConfig(Struct, frozen=True, kw_only=True):
@@ -487,6 +723,33 @@ class ClusterConfig(Struct, frozen=True, kw_only=True):
 
     region: Region | None = None
     """The place of this machine. Voice channels can choose a region for their calls."""
+
+
+class SsoConfig(Struct, frozen=True, kw_only=True):
+    """A provider for [single sign-on](sign-in.md#single-sign-on) by OpenID Connect.
+
+    Each provider has a section of its own. Replace `ID` with up to 32 lowercase letters and digits.
+    `hearth doctor sso` checks the providers, and prints the redirect address that each one needs.
+    """
+
+    issuer: IssuerUrl | None = None
+    """The address of the provider, without `/.well-known/openid-configuration`. It is required.
+    Accounts are linked to this address: if it changes, people must link them again."""
+
+    client_id: ClientId | None = None
+    """The ID under which the provider knows this server. It is required."""
+
+    client_secret: ClientSecret | None = None
+    """The secret of this client. Leave it out for a public client. The environment variable keeps
+    it out of the settings file."""
+
+    name: ProviderName | None = None
+    """The name on the button of the log-in page. If it is not set, the button shows the ID."""
+
+    new_accounts: Literal["registration", "open", "invite", "closed"] = "registration"
+    """The people of this provider who can create an account. `open` means all of them, `invite`
+    those with an invite, and `closed` no one. `registration` means the `mode` in `[registration]`.
+    Choose `open` only if you decide who has an account at the provider."""
 
 
 class ConfigSource(Struct, frozen=True):

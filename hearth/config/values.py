@@ -10,6 +10,8 @@ from typing import Annotated, Literal, Self
 
 from msgspec import Meta
 
+from hearth.util.hosts import is_private, normalize_host
+
 PORT_PATTERN = r"(6553[0-5]|655[0-2]\d|65[0-4]\d\d|6[0-4]\d{3}|[1-5]\d{4}|\d{1,4})"
 ListenAddress = Annotated[
     str,
@@ -302,3 +304,142 @@ TrustedProxy = Annotated[
     Meta(description="an address, a network such as 10.0.0.0/8 or unix, or a list of these"),
 ]
 MediaIp = Annotated[Ip, Meta(description="an IP address, or a list of these")]
+
+PROVIDER_ID_PATTERN = r"[a-z0-9]{1,32}"
+"""IDs have no underscores, because these separate the parts of an environment variable."""
+
+IssuerUrl = Annotated[
+    str,
+    Meta(
+        pattern=r"^(https://[A-Za-z0-9-]+(\.[A-Za-z0-9-]+)*|https://\[[0-9A-Fa-f:]+\]"
+        r"|http://(localhost|127(\.[0-9]{1,3}){3}|\[::1\]))"
+        r"(:([1-5]?[0-9]{1,4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5]))?"
+        r"(/[!$-;=@-~]*)?\Z",
+        max_length=500,
+        description="a URL with https://, or with http:// on this machine",
+        examples=["https://login.example.org/realms/club"],
+    ),
+]
+
+ClientId = Annotated[
+    str,
+    Meta(pattern=r"^[ -~]{1,500}\Z", description="the text from the provider", examples=["hearth"]),
+]
+
+ClientSecret = Annotated[
+    str,
+    Meta(
+        pattern=r"^[ -~]{1,2000}\Z",
+        description="the text from the provider",
+        examples=["a-long-random-text"],
+    ),
+]
+
+ProviderName = Annotated[
+    str,
+    Meta(min_length=1, max_length=40, description="text of 1 to 40 characters", examples=["Club"]),
+]
+
+_FOLDER = r"/[^\x00-\x1f]*"
+
+_BUCKET = r"s3://[A-Za-z0-9][A-Za-z0-9._-]{1,62}(/[A-Za-z0-9_-][A-Za-z0-9._-]*)*"
+
+_SFTP = rf"sftp://[^\s:/]+@([A-Za-z0-9._-]+|\[[0-9A-Fa-f:.]+\])(:{PORT_PATTERN})?{_FOLDER}"
+
+BackupUrl = Annotated[
+    str,
+    Meta(
+        pattern=rf"^({_FOLDER}|{_BUCKET}|{_SFTP})\Z",
+        description="an absolute path, s3://BUCKET/PREFIX, or sftp://USER@HOST:PORT/PATH without a"
+        " password",
+        examples=["/mnt/backups/hearth"],
+    ),
+]
+
+AgePublicKey = Annotated[
+    str,
+    Meta(
+        pattern=r"^age1[02-9ac-hj-np-z]{58}\Z",
+        description="a public key of 62 characters that begins with age1, or a list of these",
+    ),
+]
+
+TimeOfDay = Annotated[
+    str,
+    Meta(
+        pattern=r"^([01][0-9]|2[0-3]):[0-5][0-9]\Z",
+        description='a time in quotes such as "03:00", or a list of these',
+    ),
+]
+
+PeriodCount = Annotated[int, Meta(ge=0, le=10_000, description="a number from 0 to 10000")]
+
+SftpKey = Annotated[
+    Path, Meta(description="the name of a file", examples=["/etc/hearth/sftp_ed25519"])
+]
+
+Fingerprint = Annotated[
+    str,
+    Meta(
+        pattern=r"^SHA256:[A-Za-z0-9+/]{43}\Z",
+        description="SHA256: and 43 characters, as `ssh-keygen -l` prints them, or a list of these",
+    ),
+]
+
+RequestRate = Annotated[int, Meta(ge=1, le=10_000, description="a number from 1 to 10000")]
+
+ResponseSeconds = Annotated[int, Meta(ge=1, le=120, description="a number from 1 to 120")]
+
+RetentionHours = Annotated[int, Meta(ge=1, le=8760, description="a number from 1 to 8760")]
+
+
+class Host(str):
+    """A host name or an IP address."""
+
+    __slots__ = ()
+
+    def __new__(cls, text: str) -> Self:
+        """Return `text` in its usual form. Raises ValueError."""
+        return super().__new__(cls, normalize_host(text))
+
+
+class PrivateHost(Host):
+    """A host name or an IP address that exists in private networks only."""
+
+    __slots__ = ()
+
+    def __new__(cls, text: str) -> Self:
+        """Return `text` in its usual form. Raises ValueError."""
+        if not is_private(host := super().__new__(cls, text)):
+            raise ValueError("not private")
+        return host
+
+
+PrivateHosts = Annotated[
+    tuple[PrivateHost, ...],
+    Meta(
+        description="private addresses, or names that end with .local, .lan, .home.arpa or"
+        " .internal"
+    ),
+]
+
+TlsHost = Annotated[
+    Host, Meta(description="a domain such as chat.example.org, an IP address, or a list of these")
+]
+
+RedirectAddress = Annotated[
+    str,
+    Meta(pattern=HOST_PORT_PATTERN, description="HOST:PORT, such as [::]:80, or a list of these"),
+]
+
+AcmeDirectoryUrl = Annotated[
+    str, Meta(pattern=r"^https://[!-.0-~]+/[!-~]*$", description="a URL that begins with https://")
+]
+
+RootFile = Annotated[
+    Path, Meta(description="the name of a file", examples=["/etc/hearth/acme-root.pem"])
+]
+
+SetupHost = Annotated[Ip, Meta(description="an IP address", examples=["192.168.1.5"])]
+
+SetupPort = Annotated[int, Meta(ge=1, le=65535, description="a number from 1 to 65535")]

@@ -29,8 +29,11 @@ from hearth.actions.users.auth.sessions import TOKEN_USE_FLUSH_INTERVAL_S, flush
 from hearth.actions.users.mentions import trim_mentions
 from hearth.actions.users.presence import remove_temporary_members
 from hearth.actions.webhooks import crossposts
+from hearth.config import Config
 from hearth.core.errors import ApiError
-from hearth.core.ports.errors import StorageFullError
+from hearth.core.ports.errors import (
+    StorageFullError,
+)
 from hearth.net.gateway.connection import Gateway
 from hearth.net.gateway.session import RESUME_TIMEOUT_S
 from hearth.net.rest.http_server import HttpServer
@@ -38,6 +41,9 @@ from hearth.runtime import future_ids
 from hearth.runtime.maintenance import PURGE_TASK, purge_orphans, trim_journal
 from hearth.runtime.runtime import Runtime
 from hearth.server.operator.alerts import run_alerts
+from hearth.store.transfer.file_state import (
+    get_active_transfer,
+)
 from hearth.util.memory import collect_and_freeze, freeze_if_growing, load_malloc_trim, tune_gc
 
 logger = logging.getLogger(__name__)
@@ -96,6 +102,15 @@ def start_jobs(
     start(run_periodically(HOUR_S, lambda: future_ids.log_if_ahead(runtime)), name="future-ids")
     start(_flush_token_uses(runtime), name="uses")
     start_sweeps(runtime, gateway, http, lambda: runtime.evict_idle(is_in_use))
+
+
+def start_file_transfer(config: Config, runtime: Runtime) -> None:
+    """Finish the move of files in the background, if there is one."""
+    transfer = get_active_transfer(config.server.data)
+    if transfer is not None and (previous := transfer.other(config.storage.files)) is not None:
+        from hearth.server.storage.file_transfer import finish_file_transfer
+
+        runtime.tasks.start(finish_file_transfer(runtime, config, previous), name="file-move")
 
 
 async def run_periodically(seconds: float, work: Callable[[], object]) -> None:

@@ -119,3 +119,15 @@ def make_private_dirs(path: Path) -> None:
     if not path.is_dir():
         make_private_dirs(path.parent)
         path.mkdir(mode=0o700)
+
+
+def write_durably(path: Path, content: bytes) -> None:
+    """Write a small file durably. It is never there in part."""
+    new = path.with_name(f"{path.name}.new")
+    descriptor = os.open(new, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
+    with os.fdopen(descriptor, "wb") as file:
+        file.write(content)
+        file.flush()
+        os.fsync(descriptor)
+    new.replace(path)
+    fsync_dir(path.parent)

@@ -14,7 +14,8 @@ from typing import Protocol
 import msgspec
 
 from hearth.core.ports.errors import StorageOpenError, StorageUnreachableError
-from hearth.store.transfer.state import BackendSettings, get_storage_layout, write_atomic
+from hearth.store.filesystem import write_durably
+from hearth.store.transfer.state import BackendSettings, get_storage_layout
 
 logger = logging.getLogger(__name__)
 
@@ -52,7 +53,7 @@ class KnownAddresses:
         if address is None or known.get(setting) == address:
             return
         try:
-            write_atomic(self._path, msgspec.json.encode(known | {setting: address}))
+            write_durably(self._path, msgspec.json.encode(known | {setting: address}))
         except OSError as error:  # A server also starts on a full disk.
             logger.warning("address not noted setting=%s reason=%s", setting, error)
 

@@ -17,8 +17,7 @@ import hearth
 from hearth.cli import main
 from hearth.commands.admin.client import AdminClient
 from hearth.commands.doctor.registry import CHECKS
-from hearth.config.sections import SECTIONS
-from hearth.config.sso import SsoConfig
+from hearth.config.sections import SECTIONS, SsoConfig
 from hearth.core.commits import _TYPES
 from hearth.core.errors import ERRORS
 from hearth.core.events.base import EVENTS, Intent

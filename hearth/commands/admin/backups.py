@@ -10,15 +10,10 @@ from typing import TYPE_CHECKING
 import click
 import msgspec
 
-from hearth.commands.admin.client import (
-    AdminClient,
-    admin_command,
-    format_size,
-    pluralize,
-    setup_command,
-)
+from hearth.commands.admin.client import AdminClient, admin_command, setup_command
 from hearth.commands.config import load_config, report_errors
 from hearth.commands.file_ownership import preserve_ownership
+from hearth.commands.formatting import format_size, pluralize
 from hearth.commands.restore_options import find_newer_data, newer_option, revive_option
 from hearth.config import Config
 from hearth.store.lock import lock_directory

@@ -6,13 +6,8 @@ from typing import Any
 
 import click
 
-from hearth.commands.admin.client import (
-    AdminClient,
-    admin_command,
-    format_size,
-    pluralize,
-    setup_command,
-)
+from hearth.commands.admin.client import AdminClient, admin_command, setup_command
+from hearth.commands.formatting import format_size, pluralize
 
 
 @click.group()

@@ -245,26 +245,3 @@ def confirm(question: str, yes: bool) -> None:
     """Ask for confirmation at a terminal, and end the command on "no". Scripts are not asked."""
     if not yes and sys.stdin.isatty():
         click.confirm(escape_and_indent(question), abort=True, err=True)
-
-
-def format_size(count: int) -> str:
-    """Return a number of bytes in a readable unit."""
-    for step, unit in ((1e12, "TB"), (1e9, "GB"), (1e6, "MB"), (1e3, "kB")):
-        if count >= step:
-            return (
-                f"{count / step:.1f} {unit}" if count < 10 * step else f"{count / step:.0f} {unit}"
-            )
-    return pluralize(count, "byte")
-
-
-def pluralize(count: int, noun: str) -> str:
-    """Return a number with its entity, such as "2 files"."""
-    return f"{count} {noun}{'' if count == 1 else 's'}"
-
-
-def format_expression(expression: dict[str, Any]) -> str:
-    """Return an emoji or sticker as one line, with its creator."""
-    creator = expression.get("user")
-    return f"{expression['id']} {expression['name']}" + (
-        f" by {creator['username']}" if creator else ""
-    )

@@ -1,8 +1,10 @@
 """`hearth admin emoji`: emojis of guilds."""
 
+from typing import Any
+
 import click
 
-from hearth.commands.admin.client import AdminClient, admin_command, format_expression
+from hearth.commands.admin.client import AdminClient, admin_command
 
 
 @click.group()
@@ -51,3 +53,11 @@ def delete_sticker(operator: AdminClient, guild_name: str, name: str) -> None:
     """Delete a sticker and its image. Messages keep its name."""
     value = operator.call("delete_sticker", {"guild": guild_name, "sticker": name})
     operator.show(value, f"{name} is deleted.")
+
+
+def format_expression(expression: dict[str, Any]) -> str:
+    """Return an emoji or sticker as one line, with its creator."""
+    creator = expression.get("user")
+    return f"{expression['id']} {expression['name']}" + (
+        f" by {creator['username']}" if creator else ""
+    )

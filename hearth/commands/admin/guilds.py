@@ -8,12 +8,11 @@ from hearth.commands.admin.client import (
     AdminClient,
     admin_command,
     confirm,
-    format_size,
     pagination_options,
-    pluralize,
     yes_option,
 )
 from hearth.commands.admin.exports import fetch_export
+from hearth.commands.formatting import format_size, pluralize
 
 CHANNEL_TYPE_NAMES = {
     0: "text",

@@ -4,7 +4,7 @@ import shutil
 from itertools import groupby
 from typing import Any
 
-from hearth.commands.admin.client import format_size, pluralize
+from hearth.commands.formatting import format_size, pluralize
 from hearth.util.text import escape_and_indent
 
 PROGRESS_BAR_WIDTH = 24

@@ -9,7 +9,7 @@ from typing import Any
 
 import click
 
-from hearth.commands.admin.client import AdminClient, admin_command, confirm, pluralize, yes_option
+from hearth.commands.admin.client import AdminClient, admin_command, confirm, yes_option
 from hearth.commands.admin.embedded_server import ensure_server
 from hearth.commands.admin.import_output import (
     format_bot,
@@ -18,6 +18,7 @@ from hearth.commands.admin.import_output import (
     format_report,
     format_status,
 )
+from hearth.commands.formatting import pluralize
 from hearth.net.admin_client import send_admin_request
 
 ImportJson = dict[str, Any]

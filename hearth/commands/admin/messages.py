@@ -2,7 +2,8 @@
 
 import click
 
-from hearth.commands.admin.client import AdminClient, admin_command, format_size
+from hearth.commands.admin.client import AdminClient, admin_command
+from hearth.commands.formatting import format_size
 
 
 @click.group()

@@ -12,11 +12,11 @@ from hearth.commands.admin.client import (
     admin_command,
     confirm,
     pagination_options,
-    pluralize,
     setup_command,
     yes_option,
 )
 from hearth.commands.admin.exports import fetch_export
+from hearth.commands.formatting import pluralize
 from hearth.core.users import usernames
 
 

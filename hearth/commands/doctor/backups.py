@@ -6,13 +6,13 @@ from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
 
-from hearth.commands.admin.client import pluralize
 from hearth.commands.backups import with_repository
 from hearth.commands.doctor.files import versioning_warning
 from hearth.commands.doctor.findings import Finding
 from hearth.commands.doctor.server import ServerQueryError, query_server
+from hearth.commands.formatting import pluralize
 from hearth.config import Config
-from hearth.config.backups import BackupsConfig
+from hearth.config.sections import BackupsConfig
 from hearth.core.backups.retention import BackupRecord
 from hearth.server.backups.destinations import is_same_disk
 from hearth.store.backups.age import require_public_keys

@@ -4,8 +4,8 @@ import time
 from ast import literal_eval
 from typing import TYPE_CHECKING
 
-from hearth.commands.admin.client import pluralize
 from hearth.commands.doctor.findings import Finding
+from hearth.commands.formatting import pluralize
 from hearth.core.ports.errors import StorageOpenError, StorageUnavailableError
 from hearth.core.retry import FailureKind
 from hearth.store.cassandra.errors import ANY_TIMESTAMP, NO_TABLETS

@@ -9,14 +9,14 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from hearth.commands.admin.client import pluralize
 from hearth.commands.admin.stored_settings import load_stored_settings
 from hearth.commands.config import load_config, require_data
+from hearth.commands.doctor.findings import Finding
+from hearth.commands.formatting import pluralize
 from hearth.net.admin_client import send_admin_request
 from hearth.util.text import escape_and_indent
 
 if TYPE_CHECKING:
-    from hearth.commands.doctor.findings import Finding
     from hearth.config import Config
     from hearth.core.voice.ports import MediaRoute
 
@@ -81,7 +81,7 @@ def voice(config: Path | None, data: str | None, as_json: bool) -> None:
 @click.option("--json", "as_json", is_flag=True, help="Print JSON, for scripts.")
 def push(user: str, config: Path | None, data: str | None, as_json: bool) -> None:
     """Send a test notification to the devices of a person. Exits with 1 if something is wrong."""
-    from hearth.commands.doctor import findings, push
+    from hearth.commands.doctor import push
 
     settings = load_config(config, data)
     require_data(settings)
@@ -94,7 +94,7 @@ def push(user: str, config: Path | None, data: str | None, as_json: bool) -> Non
         remedy = (
             "Start the server, or name its directory with --data or its settings with --config."
         )
-        _report([findings.Finding("server", "trouble", text, remedy), *own], as_json)
+        _report([Finding("server", "trouble", text, remedy), *own], as_json)
         return
     if "error" in response:
         raise click.ClickException(
@@ -260,13 +260,13 @@ def look_at_files(config: Path | None, data: str | None, as_json: bool) -> None:
 def _diagnose_voice(config: "Config") -> "tuple[Sequence[Finding], Sequence[MediaRoute]]":
     """Return all findings, and the ways to the media server."""
     # Only this command needs these modules.
-    from hearth.commands.doctor import findings
+    from hearth.commands.doctor.clock import check_clock, is_clock_synchronized
     from hearth.commands.doctor.tls import check_tls
-    from hearth.commands.doctor.voice import check_connectivity
+    from hearth.commands.doctor.voice import check_connectivity, check_endpoint
     from hearth.core.voice.ports import MediaRoute
 
     now_s = time.time()
-    local = [*findings.check_endpoint(config), *check_tls(config)]
+    local = [*check_endpoint(config), *check_tls(config)]
     call: dict[str, Any] = {"operation": "report_voice", "params": {}, "body": None}
     try:
         response = send_admin_request(config.server.data / "admin.sock", call)
@@ -275,13 +275,11 @@ def _diagnose_voice(config: "Config") -> "tuple[Sequence[Finding], Sequence[Medi
         remedy = (
             "Start the server, or name its directory with --data or its settings with --config."
         )
-        clock = findings.check_clock(None, int(now_s * 1000), findings.is_clock_synchronized())
-        return [findings.Finding("server", "trouble", text, remedy), *clock, *local], []
+        clock = check_clock(None, int(now_s * 1000), is_clock_synchronized())
+        return [Finding("server", "trouble", text, remedy), *clock, *local], []
     if "error" in response:
         raise click.ClickException(str(response["error"].get("message", "The call failed.")))
     report = response["value"]
-    clock = findings.check_clock(
-        report["newest_ms"], report["wall_ms"], findings.is_clock_synchronized()
-    )
+    clock = check_clock(report["newest_ms"], report["wall_ms"], is_clock_synchronized())
     routes = [MediaRoute(**route) for route in report["routes"]]
     return [*check_connectivity(config, report), *clock, *local], routes

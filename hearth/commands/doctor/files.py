@@ -13,8 +13,9 @@ from hearth.commands.doctor.presigned import check_presigned
 from hearth.config import Config
 from hearth.core.ports.errors import StorageUnavailableError
 from hearth.server.storage.files import get_bucket_location
-from hearth.store.files.bucket import BucketLocation, S3Bucket
+from hearth.store.files.bucket import S3Bucket
 from hearth.store.files.bucket_claim import CLAIM_KEY, BucketClaim, read_bucket_claim
+from hearth.store.files.bucket_location import BucketLocation
 from hearth.store.transfer.file_state import DISK, get_active_transfer
 
 MAX_CLOCK_SKEW_S = 60.0

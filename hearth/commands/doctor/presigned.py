@@ -11,7 +11,8 @@ from hearth.commands.doctor.findings import Finding
 from hearth.config import Config
 from hearth.core.messages.files.s3_signing import url_origin
 from hearth.core.ports.errors import StorageUnavailableError
-from hearth.store.files.bucket import BucketLocation, S3Bucket
+from hearth.store.files.bucket import S3Bucket
+from hearth.store.files.bucket_location import BucketLocation
 from hearth.store.files.presigned_probe import (
     PROBE_CONTENT,
     S3Response,

@@ -5,8 +5,8 @@ import socket
 import struct
 from pathlib import Path
 
-from hearth.commands.admin.client import format_size
 from hearth.commands.doctor.findings import Finding
+from hearth.commands.formatting import format_size
 from hearth.config import Config
 from hearth.core.operator.disk_space import low_space_threshold
 from hearth.store.network_share import detect_network_share

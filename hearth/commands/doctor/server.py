@@ -7,7 +7,8 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 import msgspec
 
-from hearth.commands.doctor.findings import Finding, check_clock, is_clock_synchronized
+from hearth.commands.doctor.clock import check_clock, is_clock_synchronized
+from hearth.commands.doctor.findings import Finding
 from hearth.config import Config
 from hearth.config.file_permissions import find_permission_problems
 from hearth.core.ids import created_ms

@@ -1,11 +1,15 @@
 """The check of HTTPS: the certificate, its renewal, and the port for it."""
 
+import ssl
 import time
+import warnings
+from collections.abc import Sequence
 from datetime import UTC, datetime
 
 from cryptography import x509
 
-from hearth.commands.doctor.findings import Finding, check_certificate
+from hearth.commands.doctor.findings import Finding
+from hearth.commands.doctor.hosts import is_local_host, url_host
 from hearth.config import Config
 from hearth.config.derived import ISSUED_CERT_FILE
 from hearth.core.operator.proxy_config import identify_proxy
@@ -14,6 +18,11 @@ from hearth.net.tls.renewal import read_failure
 from hearth.net.tls.x509_util import certificate_hosts
 from hearth.util.addresses import wildcard_host
 from hearth.util.tcp_ports import check_port
+
+EXPIRY_WARNING_DAYS = 14
+"""How many days before its end a certificate causes a warning."""
+
+_DAY_S = 86_400
 
 _SUBJECT = "certificate"
 
@@ -72,6 +81,82 @@ def _check_issued(config: Config, wall: float) -> list[Finding]:
     if failure is not None:
         return [Finding(_SUBJECT, "warning", text + reason, remedy)]
     return [Finding(_SUBJECT, "ok", f"{text} Hearth renews it by itself.")]
+
+
+def check_certificate(config: Config, now_s: float) -> list[Finding]:
+    """Check the certificate: browsers give microphones only to https, and bots connect
+    only by TLS."""
+    public = config.http.public_url
+    if config.tls.certificate is None:
+        if public is not None and public.startswith("https://"):
+            text = f"A proxy provides HTTPS for {public}. Its certificate was not checked."
+            return [Finding("certificate", "ok", text)]
+        local = all(is_local_host(_listen_host(each)) for each in config.http.listen)
+        return [
+            Finding(
+                "certificate",
+                "warning" if local else "trouble",
+                "There is no HTTPS. Browsers need it for microphones and notifications, except on"
+                " localhost, and bots need it for voice.",
+                "Set a certificate in [tls], or use a proxy with HTTPS. See docs/install.md.",
+            )
+        ]
+    try:
+        chain = x509.load_pem_x509_certificates(config.tls.certificate.read_bytes())
+    except (OSError, ValueError) as error:
+        reason = error.strerror if isinstance(error, OSError) else "it is not a certificate"
+        text = f"{config.tls.certificate} cannot be read: {reason}."
+        return [Finding("certificate", "trouble", text, "Set certificate in [tls] to a PEM file.")]
+    first = chain[0]
+    findings: list[Finding] = []
+    begins, ends = first.not_valid_before_utc.timestamp(), first.not_valid_after_utc.timestamp()
+    if begins > now_s:
+        text = "The certificate is not valid yet, or the clock is behind."
+        findings.append(Finding("certificate", "trouble", text, "Compare the clock: date -u."))
+    elif ends < now_s:
+        text = f"The certificate expired on {_format_date(ends)}. Nobody can connect."
+        findings.append(Finding("certificate", "trouble", text, "Renew the certificate."))
+    elif ends < now_s + EXPIRY_WARNING_DAYS * _DAY_S:
+        text = f"The certificate expires on {_format_date(ends)}."
+        findings.append(Finding("certificate", "warning", text, "Renew it before that day."))
+    names = certificate_hosts(first)
+    host = url_host(public)
+    if host is not None and not _covers(names, host):
+        text = f"The certificate is valid for {', '.join(names) or 'no host'}, but not for {host}."
+        findings.append(Finding("certificate", "trouble", text, f"Get a certificate for {host}."))
+    if not _is_trusted(chain):
+        text = "This system does not trust the issuer of the certificate."
+        remedy = "Install the issuer on the machines of bots and people: see `hearth admin cert`."
+        findings.append(Finding("certificate", "warning", text, remedy))
+    if not findings:
+        text = f"The certificate is valid for {', '.join(names)} until {_format_date(ends)}."
+        findings.append(Finding("certificate", "ok", text))
+    return findings
+
+
+def _covers(names: Sequence[str], host: str) -> bool:
+    """Return whether a certificate's names include the host, also by a wildcard (RFC 9525)."""
+    host = host.lower()
+    rest = host.partition(".")[2]
+    return any(name.lower() in (host, f"*.{rest}") for name in names)
+
+
+def _is_trusted(chain: Sequence[x509.Certificate]) -> bool:
+    """Return whether this system trusts the issuer of the certificate."""
+    authorities = ssl.create_default_context().get_ca_certs(binary_form=True)
+    with warnings.catch_warnings():
+        # Some certificates of the system break today's rules.
+        warnings.simplefilter("ignore")
+        known = {x509.load_der_x509_certificate(authority).subject for authority in authorities}
+    return chain[-1].issuer in known
+
+
+def _format_date(seconds: float) -> str:
+    return datetime.fromtimestamp(seconds, UTC).date().isoformat()
+
+
+def _listen_host(address: str) -> str:
+    return address.rpartition(":")[0].removeprefix("[").removesuffix("]")
 
 
 def _format_time(wall: float) -> str:

@@ -4,14 +4,15 @@ import asyncio
 
 from hearth import __version__
 from hearth.commands.doctor.findings import Finding
-from hearth.commands.upgrades.rollback import format_time
+from hearth.commands.formatting import format_time
 from hearth.config import Config
 from hearth.core.operator.versions import version_key
 from hearth.core.ports.errors import StorageFullError, StorageOpenError
 from hearth.net.outbound.releases import ReleaseFetchError, fetch_latest_version
 from hearth.server.upgrades.installation import get_executable, upgrade_instructions
-from hearth.server.upgrades.migration import DAY_S, format_update_notice, preflight_upgrade
-from hearth.server.upgrades.releases import get_release_route
+from hearth.server.upgrades.migration import preflight_upgrade
+from hearth.server.upgrades.releases import format_update_notice, get_release_route
+from hearth.server.upgrades.snapshot_expiry import DAY_S
 from hearth.store.upgrades import snapshot
 from hearth.store.upgrades.executable import Executable
 from hearth.store.upgrades.metadata import StoredMetadata, known_schema

@@ -1,26 +1,30 @@
 """The findings of `hearth doctor` about the ways to the media server."""
 
+import asyncio
 import socket
 import time
+from collections.abc import Collection, Sequence
 from typing import Any
 
-from hearth.commands.doctor import findings
+from hearth.commands.admin.cert import get_local_hosts
 from hearth.commands.doctor.findings import Finding
+from hearth.commands.doctor.hosts import is_local_host, parse_ip, url_host
 from hearth.commands.doctor.listeners import check_free
 from hearth.commands.doctor.server import query_server
 from hearth.config import Config
 from hearth.core.voice.ports import MediaRoute
+from hearth.util.hosts import is_private, loopback_address
 
 
 def check_voice(config: Config) -> list[Finding]:
     """Test each way to the running server. Without one, check that the UDP port is free."""
     report = query_server(config, "report_voice")
     if report is not None:
-        return [*check_connectivity(config, report), *findings.check_endpoint(config)]
+        return [*check_connectivity(config, report), *check_endpoint(config)]
     tcp = [each for each in config.http.listen if each.rpartition(":")[2].isdecimal()]
     addresses = [config.voice.udp] if config.voice.udp else tcp[:1]
     free = [found for address in addresses for found in check_free(address, socket.SOCK_DGRAM)]
-    return [*free, *findings.check_endpoint(config)]
+    return [*free, *check_endpoint(config)]
 
 
 def check_connectivity(config: Config, report: dict[str, Any]) -> list[Finding]:
@@ -31,15 +35,161 @@ def check_connectivity(config: Config, report: dict[str, Any]) -> list[Finding]:
         )
         return [Finding("ports", "trouble", report["fault"], remedy)]
     routes = [MediaRoute(**route) for route in report["routes"]]
-    own = findings.get_local_addresses()
-    results = findings.check_routes(findings.probe_routes(routes), own)
+    own = get_local_addresses()
+    results = check_routes(probe_routes(routes), own)
     if config.voice.turn:
         from hearth.commands.doctor import turn
 
         relayed = turn.probe_relays(config, routes, time.time())
         results += turn.check_relays(relayed, routes, own)
     return [
-        *findings.check_ports(config, routes),
-        *findings.check_addresses(config, routes),
+        *check_ports(config, routes),
+        *check_addresses(config, routes),
         *results,
     ]
+
+
+def check_ports(config: Config, routes: Sequence[MediaRoute]) -> list[Finding]:
+    """Check that media has the intended port."""
+    udp = {route.port for route in routes if route.protocol == "udp"}
+    tcp = {route.port for route in routes if route.protocol == "tcp"}
+    if config.voice.udp is None and tcp and not udp & tcp:
+        port, other = min(tcp), min(udp)
+        return [
+            Finding(
+                "ports",
+                "trouble",
+                f"Another program uses UDP port {port}. Media uses port {other}, which changes with"
+                " each start.",
+                f"Stop the other program (ss -ulpn | grep :{port}), or set udp in [voice]. Then"
+                " restart Hearth.",
+            )
+        ]
+    listed = ", ".join(f"UDP {port}" for port in sorted(udp))
+    more = "".join(f" and TCP {port}" for port in sorted(tcp))
+    return [Finding("ports", "ok", f"Media uses {listed}{more}. These ports must be open.")]
+
+
+def check_addresses(config: Config, routes: Sequence[MediaRoute]) -> list[Finding]:
+    """Check that people outside of this machine can reach the addresses of the media server."""
+    hosts = list(dict.fromkeys(route.host for route in routes))
+    known = [each for host in hosts if (each := parse_ip(host)) is not None]
+    listed = ", ".join(hosts)
+    public = url_host(config.http.public_url)
+    if config.voice.stun is None and all(each.is_loopback for each in known):
+        behind = public is not None or bool(config.http.trusted_proxies)
+        return [
+            Finding(
+                "addresses",
+                "trouble" if behind else "warning",
+                f"Clients connect to {listed}, which only this machine can reach.",
+                'Set udp = "0.0.0.0:PORT" in [voice], and addresses to the public address of this'
+                " machine."
+                if behind
+                else "To let others connect, set listen in [http], or --listen, to 0.0.0.0:PORT.",
+                advice="" if behind else "listen",
+            )
+        ]
+    if config.voice.stun is not None and not any(each.is_global for each in known):
+        text = f"Clients connect to {listed}: {config.voice.stun} returned no public address."
+        remedy = "Check that UDP reaches this STUN server, or set addresses in [voice]."
+        return [Finding("addresses", "trouble", text, remedy)]
+    if not any(each.is_global for each in known):
+        if _is_lan_host(public):
+            text = f"Clients connect to {listed}. Like {public}, this works in this network only."
+            return [Finding("addresses", "ok", text)]
+        local = public is not None and not is_local_host(public)
+        return [
+            Finding(
+                "addresses",
+                "trouble" if local else "warning",
+                f"Clients connect to {listed}, which people outside of this network cannot reach.",
+                "Set addresses in [voice] to the public address and then the local one, and forward"
+                " the ports in your router.",
+            )
+        ]
+    return [Finding("addresses", "ok", f"Clients connect to {listed}.")]
+
+
+def check_endpoint(config: Config) -> list[Finding]:
+    """Check that bots accept the address of the voice gateway: JDA needs a host name."""
+    host = url_host(config.http.public_url)
+    if host is None:
+        text = "Bots connect to voice at the host that they use for the API."
+        return [Finding("endpoint", "ok", text)]
+    if parse_ip(host) is None or _is_lan_host(host):
+        return [Finding("endpoint", "ok", f"Bots connect to voice at {host}.")]
+    return [
+        Finding(
+            "endpoint",
+            "warning",
+            f"Bots connect to voice at {host}. JDA rejects IP addresses, so bots built with it"
+            " cannot use voice.",
+            "Set public_url in [http] to a URL with a host name.",
+        )
+    ]
+
+
+def probe_routes(routes: Sequence[MediaRoute]) -> list[tuple[MediaRoute, float | str]]:
+    """Test each way, and return its milliseconds or the reason why it failed."""
+    from hearth.sfu.transport.probe import probe_route
+
+    async def probe(route: MediaRoute) -> float | str:
+        try:
+            return await probe_route(route)
+        except OSError as error:
+            return (error.strerror or str(error)).lower()
+
+    async def probe_all() -> list[float | str]:
+        return await asyncio.gather(*map(probe, routes))
+
+    return list(zip(routes, asyncio.run(probe_all()), strict=True))
+
+
+def check_routes(
+    results: Sequence[tuple[MediaRoute, float | str]], own: Collection[str]
+) -> list[Finding]:
+    """Report the tests of all ways."""
+    findings: list[Finding] = []
+    for route, result in results:
+        if not isinstance(result, str):
+            findings.append(
+                Finding("way", "ok", f"{format_route(route)} answers ({result:.0f} ms).")
+            )
+        elif route.host in own:
+            findings.append(
+                Finding(
+                    "way",
+                    "trouble",
+                    f"{format_route(route)} does not answer from here: {result}.",
+                    "Check the firewall of this machine (nft list ruleset, ufw status), and the"
+                    " address that the server listens on.",
+                )
+            )
+        else:
+            findings.append(
+                Finding(
+                    "way",
+                    "warning",
+                    f"{format_route(route)} does not answer from here: {result}.",
+                    "Many routers block this way from the inside. Open /voice-check of this server"
+                    " in another network, for example on a phone without Wi-Fi.",
+                )
+            )
+    return findings
+
+
+def format_route(route: MediaRoute) -> str:
+    """Return a way to the media server as text."""
+    host = f"[{route.host}]" if ":" in route.host else route.host
+    return f"{route.protocol.upper()} {host}:{route.port}"
+
+
+def get_local_addresses() -> set[str]:
+    """Return the addresses of this machine."""
+    return {name for name in get_local_hosts() if parse_ip(name) is not None}
+
+
+def _is_lan_host(host: str | None) -> bool:
+    """Return whether the host of `public_url` says that the server is for one private network."""
+    return host is not None and is_private(host) and loopback_address(host) is None

@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING
 
 import click
 
-from hearth.commands.admin.client import format_size, pluralize
 from hearth.commands.config import load_config, report_errors, require_data
 from hearth.commands.file_ownership import preserve_ownership
+from hearth.commands.formatting import format_size, pluralize
 from hearth.config import Config, ConfigError, load
 
 if TYPE_CHECKING:

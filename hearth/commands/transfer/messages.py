@@ -6,9 +6,9 @@ from pathlib import Path
 
 import click
 
-from hearth.commands.admin.client import pluralize
 from hearth.commands.config import load_config, report_errors, require_data
 from hearth.commands.file_ownership import preserve_ownership
+from hearth.commands.formatting import pluralize
 from hearth.config import ConfigError, load
 
 DISK, CASSANDRA = "disk", "cassandra"

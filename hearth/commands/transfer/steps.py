@@ -12,16 +12,16 @@ import click
 import msgspec
 from msgspec import Struct
 
-from hearth.commands.admin.client import pluralize
+from hearth.commands.formatting import pluralize
 from hearth.config import Config
 from hearth.core.ports.errors import StorageOpenError, StorageUnavailableError
 from hearth.server.storage.files import get_bucket_location
 from hearth.store.data_directory import CASSANDRA_ID_FILE, POSTGRES_ID_FILE, require_intact
-from hearth.store.filesystem import FileCopier
+from hearth.store.filesystem import FileCopier, write_durably
 from hearth.store.free_space import disk_full_error, free_bytes
 from hearth.store.messages.backend import read_keyspace_id, require_driver
 from hearth.store.transfer.file_state import DISK
-from hearth.store.transfer.state import PRE_TRANSFER_DIR, TRANSFER_DIR, write_atomic
+from hearth.store.transfer.state import PRE_TRANSFER_DIR, TRANSFER_DIR
 
 if TYPE_CHECKING:
     from hearth.store.transfer.files import TransferEndpoint
@@ -186,7 +186,7 @@ class StorageTransfer:
         if self._target.messages is not None:
             former = read_keyspace_id(self._data / PRE_TRANSFER_DIR)
             if not read_keyspace_id(self._staging_dir):
-                write_atomic(
+                write_durably(
                     self._staging_dir / CASSANDRA_ID_FILE,
                     f"{former or secrets.token_hex(16)}\n".encode(),
                 )

@@ -1,7 +1,6 @@
 """`hearth rollback`: returns to the program and the data from before the last upgrade."""
 
 import os
-import time
 from contextlib import ExitStack
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -11,6 +10,7 @@ import click
 from hearth.commands.admin.client import confirm, yes_option
 from hearth.commands.config import load_config, report_errors, require_data
 from hearth.commands.file_ownership import preserve_ownership
+from hearth.commands.formatting import format_time
 from hearth.config import Config
 from hearth.util.text import escape_and_indent
 
@@ -129,11 +129,6 @@ def _open_stores(config: Config) -> "RollbackStores":
         else None
     )
     return RollbackStores(metadata, keyspace, nodes)
-
-
-def format_time(wall: float) -> str:
-    """Return a Unix time for people."""
-    return time.strftime("%Y-%m-%d %H:%M UTC", time.gmtime(wall))
 
 
 def _format_report(data: Path, plan: "RollbackPlan") -> list[str]:

@@ -4,11 +4,12 @@ from collections.abc import AsyncGenerator
 from contextlib import asynccontextmanager
 from pathlib import Path
 
-from hearth.config.backups import BackupsConfig
+from hearth.config.sections import BackupsConfig
 from hearth.store.backups.destinations import BucketDestination, LocalDestination
 from hearth.store.backups.errors import RepositoryError
 from hearth.store.backups.repository import BackupRepository
-from hearth.store.files.bucket import BucketLocation, S3Bucket
+from hearth.store.files.bucket import S3Bucket
+from hearth.store.files.bucket_location import BucketLocation
 from hearth.store.retry import Retrier
 
 

@@ -17,8 +17,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from hearth.config import Config
-from hearth.config.backups import BackupsConfig
-from hearth.config.sections import StorageConfig
+from hearth.config.sections import BackupsConfig, StorageConfig
 from hearth.config.stored_settings import (
     DESTINATION_SETTINGS,
     apply_stored,

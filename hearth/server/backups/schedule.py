@@ -22,8 +22,7 @@ from msgspec import Struct
 
 from hearth.actions.operator.alerts import clear_alert, raise_alert
 from hearth.config import Config
-from hearth.config.backups import BackupsConfig
-from hearth.config.sections import StorageConfig
+from hearth.config.sections import BackupsConfig, StorageConfig
 from hearth.core.backups.manifest import BackupError
 from hearth.core.backups.retention import BackupRecord
 from hearth.core.backups.schedule import BackupProblem, BackupReport

@@ -53,7 +53,7 @@ from hearth.server.cluster.status import (
 from hearth.server.cluster.storage_check import check_storage
 from hearth.server.jobs import run_periodically
 from hearth.server.storage.retry import connect_with_retry
-from hearth.server.upgrades.migration import run_snapshot_expiry
+from hearth.server.upgrades.snapshot_expiry import run_snapshot_expiry
 from hearth.server.workers.supervisor import HANDOVER_TIMEOUT_S
 from hearth.store.data_directory import POSTGRES_ID_FILE, has_data
 from hearth.store.identity import ServerIdentity, adopt_identity, read_identity

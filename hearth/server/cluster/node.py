@@ -11,7 +11,8 @@ from hearth.config import Config
 from hearth.net.listeners import socket_url
 from hearth.server.cluster.agent import NodeAgent
 from hearth.server.cluster.not_ready import LISTEN_DELAY_S, serve_unavailable_during
-from hearth.server.run import StopSignal, serve
+from hearth.server.run import serve
+from hearth.server.shutdown import StopSignal
 from hearth.server.workers.supervisor import Worker
 
 

@@ -12,8 +12,8 @@ from hearth.net.cluster.roles import unavailable_response
 from hearth.net.rest.app import http_logger
 from hearth.net.rest.http_server import ConnectionLimiter, HttpServer
 from hearth.net.rest.responses import JSON
+from hearth.server.http import MAX_REQUEST_LINE_BYTES, create_listeners, load_certificate
 from hearth.server.jobs import run_periodically
-from hearth.server.run import MAX_REQUEST_LINE_BYTES, create_listeners, load_certificate
 from hearth.server.workers.supervisor import Worker
 from hearth.util.tasks import BackgroundTasks
 

@@ -25,8 +25,8 @@ from hearth.net.rest.http_server import ConnectionLimiter, HttpServer
 from hearth.net.rest.https_redirect import handle_acme_challenge, redirect_to_https
 from hearth.net.tls.challenges import AcmeChallenge, ChallengeResponder
 from hearth.net.tls.renewal import FAILURE_FILE
-from hearth.server.tls.https import PlainHttpListeners
 from hearth.server.tls.issuers import ACCOUNT_KEY_FILE, ORDER_TIMEOUT_S
+from hearth.server.tls.plain_http import PlainHttpListeners
 from hearth.util.atomic_write import write_atomically
 from hearth.util.tasks import BackgroundTasks
 

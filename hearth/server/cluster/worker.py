@@ -23,15 +23,10 @@ from hearth.server.cluster.agent import node_name, parse_node_address
 from hearth.server.cluster.jobs import NodeJobs
 from hearth.server.cluster.not_ready import LISTEN_DELAY_S, serve_unavailable_during
 from hearth.server.cluster.voice import NodeVoice
+from hearth.server.http import create_listeners, load_certificate, raise_open_file_limit
 from hearth.server.operator.stored_settings import get_live_settings
-from hearth.server.run import (
-    LEADER_SOCKET,
-    StopSignal,
-    create_listeners,
-    drain_requests,
-    load_certificate,
-    raise_open_file_limit,
-)
+from hearth.server.run import LEADER_SOCKET
+from hearth.server.shutdown import StopSignal, drain_requests
 from hearth.server.workers.supervisor import Worker
 from hearth.server.workers.worker import WorkerServices, open_worker_runtime
 from hearth.store.sql.migrate import load_migrations

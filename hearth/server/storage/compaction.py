@@ -25,7 +25,7 @@ from hearth.core.messages.erasure.ports import CompactionResult
 from hearth.core.ports.errors import StorageFullError, StorageOpenError
 from hearth.runtime.maintenance import finish_purges
 from hearth.runtime.runtime import Runtime
-from hearth.server.upgrades.migration import expire_snapshot
+from hearth.server.upgrades.snapshot_expiry import expire_snapshot
 from hearth.store.backups import swap
 from hearth.store.transfer import state
 from hearth.store.upgrades import snapshot

@@ -31,7 +31,8 @@ from hearth.util.metrics import Metrics
 
 if TYPE_CHECKING:
     from hearth.runtime.runtime import Runtime
-    from hearth.store.files.bucket import BucketLocation, S3Bucket
+    from hearth.store.files.bucket import S3Bucket
+    from hearth.store.files.bucket_location import BucketLocation
     from hearth.store.files.s3 import S3BlobStore
 
 logger = logging.getLogger(__name__)
@@ -138,15 +139,6 @@ def open_worker_files(
     return FileStorage(DualWriteBlobStore(current, old, data), current, old)
 
 
-def start_file_transfer(config: Config, runtime: "Runtime") -> None:
-    """Finish the move of files in the background, if there is one."""
-    transfer = get_active_transfer(config.server.data)
-    if transfer is not None and (previous := transfer.other(config.storage.files)) is not None:
-        from hearth.server.storage.file_transfer import finish_file_transfer
-
-        runtime.tasks.start(finish_file_transfer(runtime, config, previous), name="file-move")
-
-
 def _requested_transfer(config: Config) -> FileTransfer | None:
     """Return the prepared move if the settings name its target.
 
@@ -229,7 +221,7 @@ def register_bucket_metrics(metrics: Metrics, bucket: "S3Bucket") -> None:
 
 def get_bucket_location(storage: StorageConfig, files: str) -> "BucketLocation":
     """Return a place such as `s3://bucket/prefix` with the key from the settings."""
-    from hearth.store.files.bucket import BucketLocation
+    from hearth.store.files.bucket_location import BucketLocation
 
     if storage.s3_key_id is None or storage.s3_secret is None:
         raise StorageOpenError(f"{files} needs s3_key_id and s3_secret in section [storage].")

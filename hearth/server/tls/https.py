@@ -1,12 +1,10 @@
 """The owner's work around HTTPS: the ports for plain HTTP, renewals, and alerts about the end."""
 
 import asyncio
-import logging
 from typing import TYPE_CHECKING
 
 from hearth.actions.operator.alerts import clear_alert, raise_alert
 from hearth.config import Config
-from hearth.net.listeners import Listener, bind_sockets
 from hearth.net.rest.app import HttpApp, http_logger
 from hearth.net.rest.http_server import HttpServer
 from hearth.net.rest.https_redirect import PlainHttpApp
@@ -14,57 +12,19 @@ from hearth.net.rest.trust_page import CA_FILE, TRUST_PATH, TrustPage
 from hearth.net.tls.certificate import CERTIFICATE_ALERT, ServerCertificate, expiry_text
 from hearth.net.tls.challenges import ChallengeResponder
 from hearth.runtime.runtime import Runtime
-from hearth.server.jobs import run_periodically
+from hearth.server.tls.plain_http import PlainHttpListeners
 from hearth.util.hosts import format_origin
-from hearth.util.tasks import BackgroundTasks
 
 if TYPE_CHECKING:
     from hearth.server.cluster.tls import NodeTls
     from hearth.server.tls.renewal import CertificateRenewer
 
-logger = logging.getLogger(__name__)
 
 FIRST_CERT_TIMEOUT_S = 30.0
 """Maximum time that a server without a valid certificate waits for one before it says `ready`."""
 
 POLL_INTERVAL_S = 5.0
 """Interval at which the end of a certificate from files is compared with the clock."""
-
-CLOSE_TIMEOUT_S = 1.0
-"""Time for requests by plain HTTP to finish when their ports close."""
-
-
-class PlainHttpListeners:
-    """Ports beside those of `listen`, on which `http` answers."""
-
-    def __init__(self, http: HttpServer, tasks: BackgroundTasks) -> None:
-        self._http, self._tasks = http, tasks
-        self._sweeps: asyncio.Task[None] | None = None
-        self.listeners: list[Listener] = []
-
-    async def open(self, address: str) -> bool:
-        """Listen on one more address. If that fails, log the reason and return False."""
-        try:
-            opened = [Listener(self._http, each, None) for each in bind_sockets([address], [])]
-            for listener in opened:
-                await listener.open()
-        except OSError as error:
-            logger.warning("no plain HTTP address=%s reason=%s", address, error.strerror)
-            return False
-        self.listeners += opened
-        if self._sweeps is None:
-            self._sweeps = self._tasks.start(run_periodically(1.0, self._http.sweep), name="plain")
-        return True
-
-    async def close(self) -> None:
-        """Close the ports and their connections."""
-        for listener in self.listeners:
-            listener.close()
-        self.listeners = []
-        if self._sweeps is not None:
-            self._sweeps.cancel()
-            self._http.pre_shutdown()
-            await self._http.shutdown(CLOSE_TIMEOUT_S)
 
 
 def _create_plain_listeners(

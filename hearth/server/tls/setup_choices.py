@@ -7,7 +7,7 @@ from urllib.parse import urlsplit
 
 from hearth.config import Config
 from hearth.config.derived import SETUP_CHOICE_FILE, ConfigValues
-from hearth.config.reach import LETS_ENCRYPT
+from hearth.config.sections import LETS_ENCRYPT
 from hearth.util.addresses import LOOPBACK, local_ipv4, wildcard_host
 from hearth.util.atomic_write import write_atomically
 from hearth.util.hosts import (

@@ -1,14 +1,11 @@
 """Makes the snapshot before a migration, and deletes it in time."""
 
 import asyncio
-import logging
-import time
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
 import msgspec
 
-from hearth import __version__
 from hearth.config import Config
 from hearth.core.backups.manifest import MESSAGES_FILE
 from hearth.core.ports.errors import (
@@ -16,6 +13,7 @@ from hearth.core.ports.errors import (
     StorageOpenError,
     StorageUnreachableError,
 )
+from hearth.server.upgrades.snapshot_expiry import DAY_S
 from hearth.store.data_directory import has_data
 from hearth.store.upgrades import snapshot
 from hearth.store.upgrades.cluster import SNAPSHOT_NOTE, SnapshotHolder, decode_holder
@@ -24,10 +22,6 @@ from hearth.store.upgrades.metadata import StoredMetadata
 
 if TYPE_CHECKING:
     from hearth.server.cluster.agent import NodeAgent
-
-logger = logging.getLogger(__name__)
-
-DAY_S = 86_400.0
 
 
 def require_expected_data(config: Config) -> None:
@@ -87,37 +81,3 @@ def preflight_upgrade(config: Config) -> None:
         has_log = (config.server.data / MESSAGES_FILE).exists()
         if config.updates.snapshot and has_log and snapshot.will_migrate(metadata):
             snapshot.require_space(metadata, config.storage.reserve_bytes)
-
-
-async def run_snapshot_expiry(config: Config) -> None:
-    """Delete the snapshot in time on a node that is not the owner, until cancelled."""
-    while True:
-        work = asyncio.create_task(asyncio.to_thread(expire_snapshot, config, time.time()))
-        try:
-            await asyncio.shield(work)
-        except OSError as error:
-            logger.warning("snapshot not deleted reason=%s", error)
-        finally:
-            await asyncio.wait([work])  # A takeover writes its snapshot into the same folder.
-        await asyncio.sleep(DAY_S)
-
-
-def expire_snapshot(config: Config, wall: float) -> None:
-    """Delete an old snapshot: it has messages and accounts that people have deleted since."""
-    data = config.server.data
-    snapshot.clean_up(
-        data
-    )  # A node that was killed during its snapshot may never be the owner again.
-    upgrade = snapshot.read_last_upgrade(data)
-    created_at = 0.0 if upgrade is None else upgrade.wall
-    if (
-        data / snapshot.SNAPSHOT_DIR
-    ).exists() and wall > created_at + config.updates.snapshot_days * DAY_S:
-        snapshot.discard(data, snapshot.SNAPSHOT_DIR)
-        snapshot.clean_up(data)
-        logger.info("snapshot deleted days=%d", config.updates.snapshot_days)
-
-
-def format_update_notice(version: str) -> str:
-    """Return the sentence that announces a newer version."""
-    return f"Hearth {version} is available. This server has version {__version__}."

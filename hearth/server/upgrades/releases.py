@@ -11,7 +11,9 @@ from hearth.actions.operator.alerts import clear_alert, flush_alerts, raise_aler
 from hearth.config import Config
 from hearth.core.operator.maintenance import TaskFinding, UpdatesState
 from hearth.core.operator.versions import version_key
-from hearth.core.ports.errors import StorageOpenError
+from hearth.core.ports.errors import (
+    StorageOpenError,
+)
 from hearth.core.serialization import timestamp
 from hearth.net.outbound.policy import OutboundPolicy
 from hearth.net.outbound.releases import (
@@ -30,7 +32,7 @@ from hearth.server.upgrades.installation import (
     release_url,
     upgrade_instructions,
 )
-from hearth.server.upgrades.migration import DAY_S, expire_snapshot, format_update_notice
+from hearth.server.upgrades.snapshot_expiry import DAY_S, expire_snapshot
 from hearth.store.free_space import free_bytes
 from hearth.store.upgrades import snapshot
 from hearth.store.upgrades.metadata import known_schema
@@ -60,6 +62,11 @@ def get_release_route(config: Config) -> PolicyOrProxy:
     if "updates.url" not in config.source.stored:
         return outside.proxy
     return OutboundPolicy(outside.allowed_hosts, proxy=outside.proxy)
+
+
+def format_update_notice(version: str) -> str:
+    """Return the sentence that announces a newer version."""
+    return f"Hearth {version} is available. This server has version {__version__}."
 
 
 async def offer_checks(runtime: Runtime, url: str | None) -> None:

@@ -31,12 +31,12 @@ POLL_INTERVAL_S = 0.2
 """Interval at which the launcher looks whether it must stop meanwhile."""
 
 
-class WorkerProcess(Struct, frozen=True):
+class WorkerProcess(Struct, frozen=True, rename={"slot": "place", "started_at": "began"}):
     """A worker: its place, its number, and when it started, in monotonic seconds."""
 
-    place: int
+    slot: int
     number: int
-    began: float
+    started_at: float
 
 
 class SupervisorHandover(Struct):
@@ -97,9 +97,7 @@ def adopt_workers(handover: SupervisorHandover, *, node: bool) -> dict[int, Work
     other workers were lower by one.
     """
     return {
-        pid: replace(
-            each, place=handover.places.get(pid, each.place + (each.place > 0 and not node))
-        )
+        pid: replace(each, slot=handover.places.get(pid, each.slot + (each.slot > 0 and not node)))
         for pid, each in handover.running.items()
     }
 
@@ -118,10 +116,10 @@ def build_handover(
         [[each.fileno() for each in row] for row in sockets],
         [each.fileno() for each in inherited],
         {
-            pid: replace(each, place=each.place - (each.place > 1 and not node))
+            pid: replace(each, slot=each.slot - (each.slot > 1 and not node))
             for pid, each in workers.items()
         },
-        {pid: each.place for pid, each in workers.items()},
+        {pid: each.slot for pid, each in workers.items()},
     )
 
 

@@ -1,8 +1,16 @@
-"""Starts the workers of a server on one port, replaces those that end, and stops them in order.
+"""The pre-fork supervisor: starts the leader and the workers, and restarts any that exit.
 
-The launcher does no work of its own. It has imported the code, and each worker is a fork of it, so
-they share its memory. It keeps the listening sockets open: new connections to a worker that has
-ended wait for its successor.
+The supervisor serves no requests. It imports the code once and forks, so all children share that
+memory. It also holds the listening sockets: while a worker restarts, new connections queue up
+instead of being refused.
+
+Slot 0 runs the leader (in a cluster, the node agent), and each further slot runs a worker. The
+supervisor blocks its signals and handles them one at a time:
+
+- SIGTERM and SIGINT stop the server.
+- SIGCHLD restarts the children that have exited.
+- SIGHUP re-executes the supervisor (see `reexec`), which then replaces the children one by one.
+- `restart.RECOVERY_SIGNAL` stops all children for a restore or a rollback.
 """
 
 import gc
@@ -12,9 +20,10 @@ import select
 import signal
 import socket
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from itertools import count
+from typing import NoReturn
 
 from msgspec import Struct
 
@@ -28,120 +37,84 @@ from hearth.util.shared_counters import SharedCounter, create_shared_counters, c
 logger = logging.getLogger(__name__)
 
 LEADER_SLOT = 0
-"""The number of the worker that owns all aggregates."""
+"""The leader's slot, which is also its worker number."""
 
 MIN_UPTIME_S = 5.0
-"""A worker that lived for less than this time failed."""
+"""A worker that exits sooner than this counts as a failed start."""
 
 RESTART_DELAY_S = 1.0
-"""Pause before a worker that failed is replaced."""
+"""Delay before retrying a failed start."""
 
 MAX_FAILURES = 5
-"""Workers that may fail one after the other. Then the server stops."""
+"""Consecutive failed starts that are tolerated. One more stops the server."""
+
+HANDOVER_TIMEOUT_S = 240.0
+"""How long a retiring worker may take before it is killed. Moving sessions can take minutes."""
+
+POLL_INTERVAL_S = 0.2
+"""How often to check for stop signals and a dead leader while a worker starts."""
+
+EXIT_POLL_INTERVAL_S = 0.02
+"""How often to check whether a retiring worker has exited."""
 
 EXIT_RESTART = 76
-"""Exit code of an owner whose server must open again with other settings, before it is `up`."""
+"""Exit code with which a leader that is not ready yet asks for a restart with new settings."""
 
 _READY = "up"
 _STOP_SIGNALS = {signal.SIGTERM, signal.SIGINT}
 _SIGNALS = {*_STOP_SIGNALS, signal.SIGCHLD, signal.SIGHUP, restart.RECOVERY_SIGNAL}
 
-POLL_INTERVAL_S = 0.2
-"""Interval at which the launcher looks for signals and a lost owner while a worker starts."""
-
-EXIT_POLL_INTERVAL_S = 0.02
-"""Interval at which the launcher looks whether a worker that is replaced has ended."""
-
-HANDOVER_TIMEOUT_S = 240.0
-"""Time for a worker that is replaced to end. Then it is killed. Its sessions can need minutes."""
-
 
 class Worker(Struct):
-    """One worker as it starts: its place, its listening sockets, and a pipe to the launcher.
-
-    While a worker is being replaced, it and its successor have the same place.
-    """
+    """What a child process receives from the supervisor."""
 
     slot: int
+    """A worker shares its slot with its replacement during a rolling restart."""
     number: int
-    """A number that no other running worker has, from 0 to 1023. The owner's is 0."""
+    """Unique among the running workers, from 0 to 1023."""
     sockets: Sequence[socket.socket]
     requests: SharedCounter
-    """The open HTTP connections of each address, in all workers."""
+    """Open HTTP connections per client address, across all workers."""
     sessions: SharedCounter
-    """The open gateway connections of each address, in all workers."""
+    """Open gateway connections per client address, across all workers."""
     crashes: memoryview
-    """The number of workers that have ended with an error, at index 0."""
+    """Shared memory whose only item counts the workers that exited with an error."""
     running_peers: int
-    """The number of the other workers that run already."""
+    """How many other children were running when this one was forked."""
     status_fd: int
+    """The pipe to the supervisor, or -1 after `signal_ready`."""
     replaces: bool = False
-    """Whether another worker serves on the same sockets until this one is up."""
+    """Whether a predecessor serves the same sockets until this worker is ready."""
     pool_size: int = 1
-    """The number of workers that serve clients. It is also the highest place."""
+    """How many workers serve clients, which is also the highest slot."""
 
     def report_status(self, line: str) -> None:
-        """Tell the launcher something before `signal_ready`.
-
-        A launcher that must stop does not listen.
-        """
-        with suppress(BrokenPipeError):
+        """Send a line to the supervisor. Call this only before `signal_ready`."""
+        with suppress(BrokenPipeError):  # A supervisor that is stopping has closed the pipe.
             os.write(self.status_fd, f"{line}\n".encode())
 
     def signal_ready(self) -> None:
-        """Tell the launcher that this worker has started, unless it knows."""
+        """Report that startup is complete. Repeated calls do nothing."""
         if self.status_fd >= 0:
             self.report_status(_READY)
             os.close(self.status_fd)
             self.status_fd = -1
 
     def close_sockets(self) -> None:
-        """Leave the ports to the other workers."""
+        """Close this process's copies of the listening sockets."""
         for sock in self.sockets:
             sock.close()
         self.sockets = ()
 
 
 WorkerMain = Callable[[Worker], int]
-"""Runs in the worker's process, and returns its exit code."""
-
-
-def _must_stop() -> bool:
-    return bool(signal.sigpending() & _STOP_SIGNALS)
-
-
-def _request_rollback() -> None:
-    """Restart after the workers have ended, unless the server was told to stop meanwhile."""
-    while (waiting := signal.sigtimedwait(_SIGNALS, 0)) is not None:
-        if waiting.si_signo in _STOP_SIGNALS:
-            return
-    restart.request_restart(recovery=True)
-    signal.pthread_sigmask(signal.SIG_UNBLOCK, _SIGNALS)  # The next program inherits the mask.
-
-
-def _is_alive(pid: int) -> bool:
-    """Return whether a worker still runs. It can have ended without being replaced yet."""
-    return os.waitid(os.P_PID, pid, os.WEXITED | os.WNOHANG | os.WNOWAIT) is None
-
-
-def _read_pipe(pipe: int, should_continue: Callable[[], bool]) -> bytes:
-    """Return everything from a pipe, or nothing once `should_continue` returns False."""
-    output = b""
-    with open(pipe, "rb", buffering=0) as file:
-        while should_continue():
-            if select.select([file], [], [], POLL_INTERVAL_S)[0]:
-                data = file.read(4096)
-                if not data:
-                    return output
-                output += data
-    return b""
+"""Runs in the child process and returns its exit code."""
 
 
 class Supervisor:
-    """`size` workers that listen on the same addresses, and one process at the owner's place.
+    """Supervises one leader and `size` workers that listen on the same addresses.
 
-    `handover` are the workers and sockets of a launcher that this one replaces. `is_node` says
-    whether this is a node of a cluster.
+    After a re-exec, `handover` holds the children and sockets of the previous supervisor.
     """
 
     def __init__(
@@ -156,211 +129,284 @@ class Supervisor:
         self._addresses = addresses
         self._worker_main = worker_main
         self._is_node = is_node
-        self._running: dict[int, WorkerProcess] = {}
-        """The workers by process."""
+        self._children: dict[int, WorkerProcess] = {}
+        """The children that have not been reaped, by PID."""
         if handover is None:
             self._inherited = inherited_sockets()
-            self._sockets = bind_worker_sockets(addresses, self._inherited, size)
+            self._worker_sockets = bind_worker_sockets(addresses, self._inherited, size)
         else:
-            self._inherited, self._sockets = reexec.adopt_sockets(handover)
-            self._running = reexec.adopt_workers(handover, node=is_node)
-        self._slots = [self._sockets[0], *self._sockets]
-        """The sockets of each place. The owner needs its sockets only before others start."""
-        # While a place has two workers, they count in one column each.
-        column_count = 2 * len(self._slots)
-        self._requests, self._sessions = (
-            create_shared_counters(column_count),
-            create_shared_counters(column_count),
-        )
+            self._inherited, self._worker_sockets = reexec.adopt_sockets(handover)
+            self._children = reexec.adopt_workers(handover, node=is_node)
+        # The leader borrows the first worker's sockets until the workers start.
+        self._slot_sockets = [self._worker_sockets[0], *self._worker_sockets]
+        # A slot holds two processes during a rolling restart, and each needs its own counters.
+        max_children = 2 * len(self._slot_sockets)
+        self._requests = create_shared_counters(max_children)
+        self._sessions = create_shared_counters(max_children)
         self._crashes = create_shared_int()
         self._failures = 0
 
-    def run(self, ready: Callable[[Sequence[str]], None]) -> int:
-        """Run all workers until SIGTERM or SIGINT; return the exit code.
+    def run(self, on_ready: Callable[[Sequence[str]], None]) -> int:
+        """Run until SIGTERM or SIGINT, and return the exit code.
 
-        `ready` gets what the owner said, once all workers serve clients.
+        After a cold start, `on_ready` receives the children's status lines once all are ready.
         """
-        logger.info("launcher pid=%d", os.getpid())
-        gc.freeze()
+        logger.info("launcher pid=%d", os.getpid())  # Documented: scripts look for this line.
+        gc.freeze()  # Otherwise garbage collection in a child would copy the shared pages.
         signal.pthread_sigmask(signal.SIG_BLOCK, _SIGNALS)
-        old = dict(self._running)
-        if old:
-            self._rolling_restart(old)
-        elif not self._start_all(ready):
-            was_stopped = _must_stop()
-            codes = self._stop()
-            return 0 if was_stopped else EXIT_RESTART if codes == [EXIT_RESTART] else 1
-        while (received := signal.sigwait(_SIGNALS)) not in _STOP_SIGNALS:
-            if received is signal.SIGHUP:
-                handover = reexec.build_handover(
-                    self._addresses,
-                    self._sockets,
-                    self._inherited,
-                    self._running,
-                    node=self._is_node,
-                )
-                reexec.exec_successor(handover, _must_stop)
-            elif received is restart.RECOVERY_SIGNAL:
-                self._stop()
-                _request_rollback()
-                return 0
-            elif not self._replace_exited():
-                self._stop()
-                return 1
-        self._stop()
-        return 0
+        if self._children:
+            self._rolling_restart()
+        elif not self._start_all(on_ready):
+            return self._abort_startup()
+        return self._handle_signals()
 
-    def _start_all(self, ready: Callable[[Sequence[str]], None]) -> bool:
-        """Start all workers; return False if one cannot start."""
-        output: list[str] = []
-        for slot in range(len(self._slots)):
+    def _handle_signals(self) -> int:
+        while True:
+            received = signal.sigwait(_SIGNALS)
+            if received in _STOP_SIGNALS:
+                self._stop_all()
+                return 0
+            if received is restart.RECOVERY_SIGNAL:
+                self._stop_all()
+                _request_recovery()
+                return 0
+            if received is signal.SIGHUP:
+                self._reexec()
+                continue
+            self._reap_children()
+            if self._has_given_up():
+                self._stop_all()
+                return 1
+
+    # Startup
+
+    def _start_all(self, on_ready: Callable[[Sequence[str]], None]) -> bool:
+        """Start the children in slot order, and return whether all became ready."""
+        status_lines: list[str] = []
+        for slot in range(len(self._slot_sockets)):
             lines = self._start(slot)
             if lines is None:
                 return False
-            output += lines
-        ready(output)
+            status_lines += lines
+        on_ready(status_lines)
         return True
 
-    def _rolling_restart(self, old: Mapping[int, WorkerProcess]) -> None:
-        """Replace the workers of an old version, beginning with the owner.
-
-        The owner must end before its successor starts. Others end afterwards, so that the successor
-        can take over their sessions.
-        """
-        for slot in range(len(self._slots)):
-            if _must_stop():
-                return
-            # A place is empty if the owner of an earlier version served clients.
-            before = [pid for pid, worker in old.items() if worker.place == slot]
-            if slot == LEADER_SLOT:
-                self._retire(before)
-                self._start(slot)
-            elif self._start(slot) is not None:
-                self._retire(before)
-        remaining = len(old.keys() & self._running.keys())
-        if remaining and not _must_stop():
-            logger.error("workers not replaced kept=%d reason=no successor started", remaining)
-        elif not remaining:
-            logger.info("workers replaced count=%d", len(self._sockets))
+    def _abort_startup(self) -> int:
+        was_stopped = _is_stop_pending()
+        exit_codes = self._stop_all()
+        if was_stopped:
+            return 0
+        return EXIT_RESTART if exit_codes == [EXIT_RESTART] else 1
 
     def _start(self, slot: int) -> list[str] | None:
-        """Start a worker; return what it said, or None if it ended at its start."""
-        taken = {process.number for process in self._running.values()}
-        number = LEADER_SLOT if slot == LEADER_SLOT else next(i for i in count(1) if i not in taken)
+        """Fork a child and wait for it. Return its status lines, or None if it never got ready."""
+        number = LEADER_SLOT if slot == LEADER_SLOT else self._lowest_free_number()
+        running_peers = sum(_is_alive(pid) for pid in self._children)
         read_fd, write_fd = os.pipe()
-        running_peers, supervisor_pid = sum(map(_is_alive, self._running)), os.getpid()
+        supervisor_pid = os.getpid()
         pid = os.fork()
         if pid == 0:
             os.close(read_fd)
-            self._run_worker(slot, number, running_peers, write_fd, supervisor_pid)
+            self._run_child(slot, number, running_peers, write_fd, supervisor_pid)
         os.close(write_fd)
-        self._running[pid] = WorkerProcess(slot, number, time.monotonic())
+        self._children[pid] = WorkerProcess(slot, number, time.monotonic())
         if slot == LEADER_SLOT and not self._is_node:
-            logger.info("owner starts pid=%d", pid)
-        output = _read_pipe(read_fd, lambda: self._should_keep_waiting(slot)).decode().splitlines()
-        return output[:-1] if output and output[-1] == _READY else None
+            logger.info("owner starts pid=%d", pid)  # Documented: scripts look for this line.
+        output = _read_pipe(read_fd, lambda: self._should_keep_waiting(slot))
+        lines = output.decode().splitlines()
+        return lines[:-1] if lines and lines[-1] == _READY else None
 
-    def _should_keep_waiting(self, slot: int) -> bool:
-        """Return whether the launcher may wait for a worker that starts or ends.
+    def _create_worker(self, slot: int, number: int, running_peers: int, status_fd: int) -> Worker:
+        return Worker(
+            slot=slot,
+            number=number,
+            sockets=self._slot_sockets[slot],
+            requests=self._requests[number],
+            sessions=self._sessions[number],
+            crashes=self._crashes,
+            running_peers=running_peers,
+            status_fd=status_fd,
+            replaces=bool(self._pids_in(slot)),
+            pool_size=len(self._worker_sockets),
+        )
 
-        Other workers need an owner for both, so an owner that has ended is replaced.
-        """
-        if slot != LEADER_SLOT:
-            for pid in [
-                pid for pid, process in self._running.items() if process.place == LEADER_SLOT
-            ]:
-                ended, status = os.waitpid(pid, os.WNOHANG)
-                if ended:
-                    self._replace_one(pid, status)
-        return not _must_stop() and self._failures <= MAX_FAILURES
-
-    def _run_worker(
+    def _run_child(
         self, slot: int, number: int, running_peers: int, status_fd: int, supervisor_pid: int
-    ) -> None:
-        """Do a worker's work in this new process, and end the process."""
-        code = 1
+    ) -> NoReturn:
+        exit_code = 1
         try:
-            own_sockets = set(self._slots[slot])
-            for other in {sock for sockets in self._sockets for sock in sockets} - own_sockets:
-                other.close()
-            # The terminal sends SIGINT to all processes, but the launcher stops the workers.
+            worker = self._create_worker(slot, number, running_peers, status_fd)
+            for sock in self._all_sockets() - set(worker.sockets):
+                sock.close()
+            # Ctrl-C reaches the whole process group, but the supervisor coordinates shutdown.
             signal.signal(signal.SIGINT, signal.SIG_IGN)
-            requests, sessions = self._requests[number], self._sessions[number]
-            requests.clear()
-            sessions.clear()
+            # A crashed worker with the same number may have left counts behind.
+            worker.requests.clear()
+            worker.sessions.clear()
             if exit_with_parent(supervisor_pid, serves_clients=True):
-                if slot != LEADER_SLOT:
-                    # The owner takes signals once it can stop in order: see `run.Stop`.
+                # The leader unblocks signals only once it can stop cleanly, in `StopSignal`.
+                if worker.slot != LEADER_SLOT:
                     signal.pthread_sigmask(signal.SIG_UNBLOCK, _SIGNALS)
-                replaces = any(other.place == slot for other in self._running.values())
-                counts = requests, sessions, self._crashes
-                worker = Worker(
-                    slot, number, self._slots[slot], *counts, running_peers, status_fd, replaces
-                )
-                worker.pool_size = len(self._sockets)
-                code = self._worker_main(worker)
+                exit_code = self._worker_main(worker)
         except Exception:
             logger.exception("worker failed worker=%d", number)
         finally:
-            os._exit(code)
+            os._exit(exit_code)  # Never unwind into the supervisor's stack.
+
+    def _should_keep_waiting(self, slot: int) -> bool:
+        """Return whether to keep waiting for the child in `slot` to start or exit.
+
+        A worker needs the leader for both, so this also restarts a leader that has died.
+        """
+        if slot != LEADER_SLOT:
+            for pid in self._pids_in(LEADER_SLOT):
+                exited, status = os.waitpid(pid, os.WNOHANG)
+                if exited:
+                    self._handle_exit(pid, status)
+        return not _is_stop_pending() and not self._has_given_up()
+
+    # Rolling restarts
+
+    def _reexec(self) -> None:
+        """Become the installed version. This returns only if that fails or a stop is pending."""
+        handover = reexec.build_handover(
+            self._addresses,
+            self._worker_sockets,
+            self._inherited,
+            self._children,
+            node=self._is_node,
+        )
+        reexec.exec_successor(handover, _is_stop_pending)
+
+    def _rolling_restart(self) -> None:
+        """Replace the previous supervisor's children, starting with the leader."""
+        old_children = dict(self._children)
+        for slot in range(len(self._slot_sockets)):
+            if _is_stop_pending():
+                return
+            # A slot can be empty, because the leader of earlier versions served clients itself.
+            old_pids = [pid for pid, child in old_children.items() if child.slot == slot]
+            if slot == LEADER_SLOT:
+                # Only one process at a time can lock the data directory.
+                self._retire(old_pids)
+                self._start(slot)
+            elif self._start(slot) is not None:
+                # The replacement starts first, so that it can take over the sessions.
+                self._retire(old_pids)
+        remaining = len(old_children.keys() & self._children.keys())
+        if not remaining:
+            logger.info("workers replaced count=%d", len(self._worker_sockets))
+        elif not _is_stop_pending():
+            logger.error("workers not replaced kept=%d reason=no successor started", remaining)
 
     def _retire(self, pids: Sequence[int]) -> None:
-        """Let the workers of one place give their sessions away and end. The others continue."""
+        """Ask children to hand over their sessions, and wait for them to exit."""
         for pid in pids:
-            if pid in self._running:
-                self._retire_one(pid)
+            if pid in self._children:
+                os.kill(pid, signal.SIGHUP)
+                self._wait_for_exit(pid)
 
-    def _retire_one(self, pid: int) -> None:
-        os.kill(pid, signal.SIGHUP)
+    def _wait_for_exit(self, pid: int) -> None:
+        child = self._children[pid]
         deadline = time.monotonic() + HANDOVER_TIMEOUT_S
         while not os.waitpid(pid, os.WNOHANG)[0]:
-            if not self._should_keep_waiting(self._running[pid].place):
+            if not self._should_keep_waiting(child.slot):
                 return
             if time.monotonic() > deadline:
-                logger.error("worker killed, it did not end worker=%d", self._running[pid].number)
+                logger.error("worker killed after handover timeout worker=%d", child.number)
                 os.kill(pid, signal.SIGKILL)
                 os.waitpid(pid, 0)
                 break
             time.sleep(EXIT_POLL_INTERVAL_S)
-        del self._running[pid]
+        del self._children[pid]
 
-    def _replace_exited(self) -> bool:
-        """Replace the workers that have ended; return False if too many failed."""
-        while self._running and self._failures <= MAX_FAILURES:
+    # Exits and shutdown
+
+    def _reap_children(self) -> None:
+        # Signals coalesce, so one SIGCHLD can stand for several exits.
+        while self._children and not self._has_given_up():
             pid, status = os.waitpid(-1, os.WNOHANG)
             if pid == 0:
                 break
-            self._replace_one(pid, status)
-        return self._failures <= MAX_FAILURES
+            self._handle_exit(pid, status)
 
-    def _replace_one(self, pid: int, status: int) -> None:
-        """Replace a worker that has ended, unless it has a successor or too many failed."""
-        worker = self._running.pop(pid, None)
-        if worker is None:
+    def _handle_exit(self, pid: int, status: int) -> None:
+        """Restart a child, unless its slot has a replacement or too many starts have failed."""
+        child = self._children.pop(pid, None)
+        if child is None:
             return
-        uptime_s = time.monotonic() - worker.began
+        uptime_s = time.monotonic() - child.started_at
         logger.log(
             logging.ERROR if status else logging.INFO,
             "worker ended worker=%d code=%d lived_s=%.0f",
-            worker.number, os.waitstatus_to_exitcode(status), uptime_s,
-        )  # fmt: skip
-        self._crashes[0] += bool(status)
+            child.number,
+            os.waitstatus_to_exitcode(status),
+            uptime_s,
+        )
+        if status:
+            self._crashes[0] += 1
         self._failures = self._failures + 1 if uptime_s < MIN_UPTIME_S else 0
-        if self._failures > MAX_FAILURES:
+        if self._has_given_up():
             return
         if self._failures:
             time.sleep(RESTART_DELAY_S)
-        if all(process.place != worker.place for process in self._running.values()):
-            self._start(worker.place)
+        if not self._pids_in(child.slot):
+            self._start(child.slot)
 
-    def _stop(self) -> list[int]:
-        """Stop the workers, and return their exit codes. The owner waits for the others."""
-        opened = {sock for sockets in self._sockets for sock in sockets}
-        unlink_unix_sockets(opened - set(self._inherited))
-        for sock in opened:
+    def _stop_all(self) -> list[int]:
+        """Stop all children and return their exit codes. The leader waits for the workers."""
+        sockets = self._all_sockets()
+        unlink_unix_sockets(sockets - set(self._inherited))
+        for sock in sockets:
             sock.close()
-        for pid in self._running:
-            # SIGINT says that the whole server stops. Workers that are starting only take SIGTERM.
+        for pid in self._children:
+            # SIGINT means a full shutdown, but a worker that is still starting ignores it.
             os.kill(pid, signal.SIGINT)
             os.kill(pid, signal.SIGTERM)
-        return [os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]) for pid in self._running]
+        statuses = [os.waitpid(pid, 0)[1] for pid in self._children]
+        return [os.waitstatus_to_exitcode(status) for status in statuses]
+
+    def _has_given_up(self) -> bool:
+        return self._failures > MAX_FAILURES
+
+    def _pids_in(self, slot: int) -> list[int]:
+        return [pid for pid, child in self._children.items() if child.slot == slot]
+
+    def _lowest_free_number(self) -> int:
+        in_use = {child.number for child in self._children.values()}
+        return next(number for number in count(1) if number not in in_use)
+
+    def _all_sockets(self) -> set[socket.socket]:
+        return {sock for sockets in self._worker_sockets for sock in sockets}
+
+
+def _is_stop_pending() -> bool:
+    return bool(signal.sigpending() & _STOP_SIGNALS)
+
+
+def _request_recovery() -> None:
+    """Schedule the restore or rollback and a restart, unless a stop signal has arrived."""
+    while (pending := signal.sigtimedwait(_SIGNALS, 0)) is not None:
+        if pending.si_signo in _STOP_SIGNALS:
+            return
+    restart.request_restart(recovery=True)
+    signal.pthread_sigmask(signal.SIG_UNBLOCK, _SIGNALS)  # The signal mask survives exec.
+
+
+def _is_alive(pid: int) -> bool:
+    """Return whether a child is still running, without reaping it."""
+    return os.waitid(os.P_PID, pid, os.WEXITED | os.WNOHANG | os.WNOWAIT) is None
+
+
+def _read_pipe(fd: int, should_continue: Callable[[], bool]) -> bytes:
+    """Read until EOF and close the pipe. Return no bytes if `should_continue` turns false."""
+    output = b""
+    with open(fd, "rb", buffering=0) as pipe:
+        while should_continue():
+            readable, _, _ = select.select([pipe], [], [], POLL_INTERVAL_S)
+            if readable:
+                chunk = pipe.read(4096)
+                if not chunk:
+                    return output
+                output += chunk
+    return b""

@@ -24,20 +24,19 @@ from hearth.runtime.bus import MemoryBus
 from hearth.runtime.caches.read_states import FLUSH_DELAY_S, ReadStateBuffer
 from hearth.runtime.runtime import Runtime
 from hearth.server.gifs import start_gifs
-from hearth.server.jobs import run_periodically, start_sweeps
-from hearth.server.metrics import register_worker_metrics
-from hearth.server.operator.stored_settings import LiveSettings, get_live_settings
-from hearth.server.run import (
-    LEADER_SOCKET,
+from hearth.server.http import (
     ServerHooks,
-    StopSignal,
     create_http_server,
     create_listeners,
-    drain_requests,
     load_certificate,
     raise_open_file_limit,
 )
+from hearth.server.jobs import run_periodically, start_sweeps
+from hearth.server.metrics import register_worker_metrics
+from hearth.server.operator.stored_settings import LiveSettings, get_live_settings
+from hearth.server.run import LEADER_SOCKET
 from hearth.server.runtime_settings import build_runtime_settings
+from hearth.server.shutdown import StopSignal, drain_requests
 from hearth.server.storage.cache import save_sessions
 from hearth.server.storage.files import open_worker_files
 from hearth.server.storage.retry import connect_with_retry

@@ -28,8 +28,7 @@ from hearth.store.backups.carry_over import (
     readonly_uri,
 )
 from hearth.store.data_directory import PLAN_FILE, RESTORE_DIR
-from hearth.store.filesystem import fsync_dir, make_private_dirs, sync_filesystem
-from hearth.store.transfer.state import write_atomic
+from hearth.store.filesystem import fsync_dir, make_private_dirs, sync_filesystem, write_durably
 from hearth.store.upgrades.snapshot import (
     ROLLED_BACK_PREFIX,
     SNAPSHOT_DIR,
@@ -97,7 +96,7 @@ def read_plan(path: Path) -> RecoveryPlan | None:
 def save_plan(path: Path, plan: RecoveryPlan) -> None:
     """Write an order durably."""
     make_private_dirs(path.parent)
-    write_atomic(path, msgspec.json.encode(plan))
+    write_durably(path, msgspec.json.encode(plan))
 
 
 def discard_staged(data: Path) -> None:

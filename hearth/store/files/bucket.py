@@ -22,13 +22,12 @@ from contextlib import contextmanager, suppress
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple, TypeVar, get_args
 
-from msgspec import Struct
-
 from hearth.core.operator.models import AlertText
 from hearth.core.ports.errors import StorageOpenError, StorageUnavailableError
 from hearth.core.retry import FailureKind, backoff_s
 from hearth.core.service_health import ServiceHealth
 from hearth.store.files.bucket_errors import BucketFault, classify_bucket_error, is_missing_object
+from hearth.store.files.bucket_location import BucketLocation
 from hearth.store.retry import Retrier, ServiceError
 
 if TYPE_CHECKING:
@@ -70,27 +69,6 @@ Access = Literal["read", "write", "list", "delete"]
 
 _OCTET_STREAM = {"Content-Type": "application/octet-stream"}
 """The type of all objects. Some servers would guess one, and send a file as a web page."""
-
-
-class BucketLocation(Struct, frozen=True):
-    """A bucket and the key for it. `prefix` is empty or has no slash at its ends."""
-
-    bucket: str
-    prefix: str
-    endpoint: str
-    region: str
-    key_id: str
-    secret: str
-
-    @property
-    def name(self) -> str:
-        """The place as it stands in the settings, such as `s3://bucket/prefix`."""
-        return f"s3://{self.bucket}/{self.prefix}".rstrip("/")
-
-    @property
-    def endpoints(self) -> list[str]:
-        """The URLs that all lead to this bucket."""
-        return self.endpoint.split(",")
 
 
 class ObjectInfo(NamedTuple):

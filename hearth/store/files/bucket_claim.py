@@ -13,8 +13,7 @@ import msgspec
 from msgspec import Struct
 
 from hearth.store.files.bucket import S3Bucket
-from hearth.store.filesystem import fsync_dir
-from hearth.store.transfer.state import write_atomic
+from hearth.store.filesystem import fsync_dir, write_durably
 
 BUCKET_STATE_DIR = "bucket"
 """Folder of the data directory with what it knows about its bucket."""
@@ -53,7 +52,7 @@ def save_bucket_claim(data: Path, claim: BucketClaim) -> None:
 
 def _write(data: Path, name: str, claim: BucketClaim) -> None:
     (data / BUCKET_STATE_DIR).mkdir(mode=0o700, exist_ok=True)
-    write_atomic(data / BUCKET_STATE_DIR / name, msgspec.json.encode(claim))
+    write_durably(data / BUCKET_STATE_DIR / name, msgspec.json.encode(claim))
 
 
 def delete_bucket_claims(data: Path) -> None:

@@ -5,12 +5,10 @@
 
 import html
 import re
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from hearth.core.retry import FailureKind, classify_status
-
-if TYPE_CHECKING:
-    from hearth.store.files.bucket import BucketLocation
+from hearth.store.files.bucket_location import BucketLocation
 
 
 class BucketFaultCause(NamedTuple):
@@ -201,7 +199,7 @@ class BucketFault(NamedTuple):
         return CAUSES[self.cause].stops_start
 
 
-def classify_bucket_error(location: "BucketLocation", error: BaseException) -> BucketFault:
+def classify_bucket_error(location: BucketLocation, error: BaseException) -> BucketFault:
     """Return why a request failed, and what to do. The text has no secrets."""
     text = str(error)
     status = int(match[2]) if (match := _STATUS.search(text)) else 0

@@ -7,7 +7,8 @@ from collections.abc import AsyncIterator, Awaitable, Callable
 from functools import cached_property
 
 from hearth.core.messages.files.blobs import BlobNotFoundError
-from hearth.store.files.bucket import BucketLocation, S3Bucket, blob_key
+from hearth.store.files.bucket import S3Bucket, blob_key
+from hearth.store.files.bucket_location import BucketLocation
 from hearth.store.files.presigned_probe import PresignProbeResult, probe_presigned_urls
 from hearth.store.files.presigned_urls import UrlPresigner
 

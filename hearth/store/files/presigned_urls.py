@@ -4,7 +4,7 @@ from collections.abc import Callable
 from typing import Literal
 
 from hearth.core.messages.files.s3_signing import S3Signer, url_origin
-from hearth.store.files.bucket import BucketLocation
+from hearth.store.files.bucket_location import BucketLocation
 
 COPY_SOURCE_HEADER = "x-amz-copy-source"
 """The header that turns an upload into a copy of another object."""

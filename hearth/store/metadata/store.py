@@ -36,7 +36,7 @@ from hearth.store.metadata.queries.member_records import MemberRecordQueries
 from hearth.store.metadata.queries.members import MemberQueries
 from hearth.store.metadata.queries.notifications import NotificationQueries
 from hearth.store.metadata.queries.oauth import OAuthQueries
-from hearth.store.metadata.queries.operator import MaintenanceQueries, OperatorQueries
+from hearth.store.metadata.queries.operator import OperatorQueries
 from hearth.store.metadata.queries.polls import PollQueries
 from hearth.store.metadata.queries.read_states import ReadStateQueries
 from hearth.store.metadata.queries.ready import ReadyQueries
@@ -85,7 +85,6 @@ class SqlMetadataStore(
     InteractionQueries,
     InviteQueries,
     EmailQueries,
-    MaintenanceQueries,
     MemberQueries,
     NotificationQueries,
     OAuthQueries,

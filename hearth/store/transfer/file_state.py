@@ -17,8 +17,7 @@ import msgspec
 from msgspec import Struct
 
 from hearth.core.ports.errors import StorageOpenError
-from hearth.store.filesystem import fsync_dir
-from hearth.store.transfer.state import write_atomic
+from hearth.store.filesystem import fsync_dir, write_durably
 
 DISK = "disk"
 
@@ -40,7 +39,7 @@ class FileTransfer(Struct, frozen=True):
 def prepare_transfer(data: Path, transfer: FileTransfer) -> None:
     """Allow the server to start with the target of a move."""
     (data / _PREPARED_FILE).parent.mkdir(mode=0o700, exist_ok=True)
-    write_atomic(data / _PREPARED_FILE, msgspec.json.encode(transfer))
+    write_durably(data / _PREPARED_FILE, msgspec.json.encode(transfer))
 
 
 def get_prepared_transfer(data: Path) -> FileTransfer | None:

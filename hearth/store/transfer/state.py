@@ -21,7 +21,7 @@ from msgspec import Struct
 
 from hearth.core.ports.errors import StorageOpenError
 from hearth.store.data_directory import CASSANDRA_ID_FILE, POSTGRES_ID_FILE
-from hearth.store.filesystem import fsync_dir
+from hearth.store.filesystem import fsync_dir, write_durably
 
 TRANSFER_DIR = "move.part"
 PRE_TRANSFER_DIR = "before-move"
@@ -150,7 +150,7 @@ def save_plan(data: Path, plan: TransferPlan) -> None:
                 from hearth.store.transfer.files import reset_copy_state
 
                 reset_copy_state(work_dir)
-    write_atomic(work_dir / _PLAN_FILE, msgspec.json.encode(plan))
+    write_durably(work_dir / _PLAN_FILE, msgspec.json.encode(plan))
 
 
 def _delete(path: Path) -> None:
@@ -178,7 +178,7 @@ def switch_stores(data: Path, at: str) -> TransferPlan:
             descriptor = os.open(path, os.O_RDONLY)
             os.fsync(descriptor)
             os.close(descriptor)
-        write_atomic(work_dir / _READY_MARKER, b"")
+        write_durably(work_dir / _READY_MARKER, b"")
     if not (work_dir / _ASIDE_MARKER).exists():
         before.mkdir(mode=0o700, exist_ok=True)
         for name in (each for kind in plan.before.diff(plan.after) for each in STORE_FILES[kind]):
@@ -186,31 +186,19 @@ def switch_stores(data: Path, at: str) -> TransferPlan:
                 (data / name).rename(before / name)
         fsync_dir(before)
         fsync_dir(data)
-        write_atomic(work_dir / _ASIDE_MARKER, b"")
+        write_durably(work_dir / _ASIDE_MARKER, b"")
     if (new / "messages").exists():
         from hearth.store.transfer.messages import drop_transfer_state
 
         drop_transfer_state(new / "messages")
     for path in list(new.iterdir()):
         path.rename(data / path.name)
-    write_atomic(data / _RESULT_FILE, msgspec.json.encode(plan))
+    write_durably(data / _RESULT_FILE, msgspec.json.encode(plan))
     done = before / TRANSFER_DIR
     work_dir.rename(done)  # At once: the next move must not find half of these files.
     fsync_dir(data)
     shutil.rmtree(done)
     return plan
-
-
-def write_atomic(path: Path, content: bytes) -> None:
-    """Write a small file durably. It is never there in part."""
-    new = path.with_name(f"{path.name}.new")
-    descriptor = os.open(new, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
-    with os.fdopen(descriptor, "wb") as file:
-        file.write(content)
-        file.flush()
-        os.fsync(descriptor)
-    new.replace(path)
-    fsync_dir(path.parent)
 
 
 def _read_plan(path: Path) -> TransferPlan:

@@ -13,10 +13,9 @@ from msgspec.structs import replace
 from hearth.core.backups.manifest import MESSAGES_FILE
 from hearth.core.ports.errors import StorageOpenError
 from hearth.store.data_directory import CASSANDRA_ID_FILE
-from hearth.store.filesystem import fsync_dir
+from hearth.store.filesystem import fsync_dir, write_durably
 from hearth.store.identity import ServerIdentity, read_identity
 from hearth.store.sql.database import SqlConnection
-from hearth.store.transfer.state import write_atomic
 from hearth.store.upgrades.keyspace import StoredKeyspace
 from hearth.store.upgrades.metadata import StoredMetadata
 from hearth.store.upgrades.snapshot import (
@@ -130,7 +129,7 @@ class ClusterRollback:
         discard(self._data, SNAPSHOT_DIR)
         clean_up(self._data)
         fsync_dir(self._data)
-        write_atomic(self._data / CASSANDRA_ID_FILE, shared.messages)
+        write_durably(self._data / CASSANDRA_ID_FILE, shared.messages)
         return True
 
     def _read_shared_identity(self) -> ServerIdentity | None:

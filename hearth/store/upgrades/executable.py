@@ -20,8 +20,7 @@ from msgspec import Struct
 
 from hearth import __version__
 from hearth.core.ports.errors import StorageOpenError
-from hearth.store.filesystem import FileCopier, digest_file, fsync_dir
-from hearth.store.transfer.state import write_atomic
+from hearth.store.filesystem import FileCopier, digest_file, fsync_dir, write_durably
 from hearth.store.upgrades.metadata import Schema, known_schema
 
 
@@ -91,7 +90,7 @@ class Executable:
         with suppress(PermissionError):
             os.chown(self.previous_path, self.path.stat().st_uid, self.path.stat().st_gid)
         previous = PreviousVersion(__version__, known_schema(), old, new)
-        write_atomic(self._info_path, msgspec.json.encode(previous, order="sorted"))
+        write_durably(self._info_path, msgspec.json.encode(previous, order="sorted"))
         self._info_path.chmod(0o644)
         for path in (self.previous_path, self._candidate_path):
             with path.open("rb") as file:

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from hearth.core.ports.errors import StorageUnavailableError, StorageUnreachableError
 from hearth.store.data_directory import CASSANDRA_ID_FILE
+from hearth.store.filesystem import write_durably
 from hearth.store.messages.backend import (
     MESSAGES_DIR,
     connect_keyspace,
@@ -14,7 +15,6 @@ from hearth.store.messages.backend import (
     read_keyspace_id,
     require_driver,
 )
-from hearth.store.transfer.state import write_atomic
 from hearth.store.upgrades.metadata import StoredMetadata
 
 if TYPE_CHECKING:
@@ -81,7 +81,7 @@ class StoredKeyspace:
             )
 
     def _save_id(self, id: str) -> None:
-        write_atomic(self._data / CASSANDRA_ID_FILE, f"{id}\n".encode())
+        write_durably(self._data / CASSANDRA_ID_FILE, f"{id}\n".encode())
 
     def _read_state(self) -> dict[str, str]:
         with self._connect() as connection:

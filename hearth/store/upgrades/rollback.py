@@ -35,10 +35,9 @@ from hearth.store.backups.offline import (
     get_bucket_url,
     link_blobs,
 )
-from hearth.store.filesystem import FileCopier, digest_file, fsync_dir
+from hearth.store.filesystem import FileCopier, digest_file, fsync_dir, write_durably
 from hearth.store.messages.backend import read_keyspace_id
 from hearth.store.transfer.file_state import is_transferring
-from hearth.store.transfer.state import write_atomic
 from hearth.store.upgrades.changes import ChangeCount, find_changes
 from hearth.store.upgrades.cluster import ClusterRollback
 from hearth.store.upgrades.keyspace import StoredKeyspace
@@ -195,7 +194,7 @@ def _back_up_and_plan(
         kept = _unused_name(data, wall)
         rollback = RollbackPlan(upgrade, kept, changes, keyspace, stores.nodes is not None, is_lost)
         for folder in (work_dir, work_dir / "kept"):
-            write_atomic(folder / REPORT_FILE, msgspec.json.encode(rollback, order="sorted"))
+            write_durably(folder / REPORT_FILE, msgspec.json.encode(rollback, order="sorted"))
         os.sync()
         work_dir.rename(data / ROLLBACK_DIR)
     except BaseException as error:

@@ -21,10 +21,9 @@ from hearth.core.backups.manifest import MESSAGES_FILE
 from hearth.core.ports.errors import StorageFullError, StorageOpenError, StorageUnreachableError
 from hearth.store.backups.offline import create_offline_backup, estimate_backup_bytes
 from hearth.store.data_directory import has_messages, require_messages
-from hearth.store.filesystem import fsync_dir, sync_filesystem
+from hearth.store.filesystem import fsync_dir, sync_filesystem, write_durably
 from hearth.store.free_space import NO_SPACE_ERRNOS, disk_full_error, free_bytes
 from hearth.store.messages.backend import read_keyspace_id
-from hearth.store.transfer.state import write_atomic
 from hearth.store.upgrades.metadata import Schema, StoredMetadata, known_schema
 
 logger = logging.getLogger(__name__)
@@ -111,7 +110,7 @@ def take_snapshot(metadata: StoredMetadata, wall: float, reserve_bytes: int) -> 
         schema = frozenset(manifest.schema)
         backends = metadata.id(), manifest.bucket, read_keyspace_id(data)
         upgrade = UpgradeRecord(read_data_version(data), wall, schema, known_schema(), *backends)
-        write_atomic(new / UPGRADE_FILE, msgspec.json.encode(upgrade, order="sorted"))
+        write_durably(new / UPGRADE_FILE, msgspec.json.encode(upgrade, order="sorted"))
         sync_filesystem(new)
         if (data / SNAPSHOT_DIR).exists():
             (data / SNAPSHOT_DIR).rename(data / SCRATCH_DIR / "old")
@@ -186,4 +185,4 @@ def write_data_version(data: Path, version: str = __version__) -> None:
     """Note which version the data belong to. A full disk must not stop a start for this."""
     with suppress(OSError):
         if read_data_version(data) != version:
-            write_atomic(data / VERSION_FILE, f"{version}\n".encode())
+            write_durably(data / VERSION_FILE, f"{version}\n".encode())

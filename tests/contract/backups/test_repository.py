@@ -18,7 +18,7 @@ from msgspec.structs import replace
 
 from hearth.commands.doctor.backups import check_backups
 from hearth.config import Config, ServerConfig, StorageConfig
-from hearth.config.backups import BackupsConfig
+from hearth.config.sections import BackupsConfig
 from hearth.core.backups.schedule import BackupReport
 from hearth.core.messages.files.assets import Asset
 from hearth.core.users.models import User

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from hearth.core.messages.files.blobs import BlobNotFoundError
-from hearth.server.run import make_async
+from hearth.server.http import make_async
 from hearth.store.files.bucket import S3Bucket
 from hearth.store.files.exports import PART_BYTES, S3ExportStore
 from tests.support.services.s3 import S3Server

@@ -14,7 +14,7 @@ import pytest
 from click.testing import CliRunner
 
 from hearth.cli import main
-from hearth.commands.admin.client import format_size
+from hearth.commands.formatting import format_size
 from tests.integration.conftest import GuildEnv
 from tests.support.harness import PASSWORD, Server
 from tests.support.samples.images import data_uri, still

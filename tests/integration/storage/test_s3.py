@@ -15,7 +15,7 @@ import pytest
 from msgspec.structs import astuple
 
 from hearth.core.operator.exports import FAILED
-from hearth.store.files.bucket import BucketLocation
+from hearth.store.files.bucket_location import BucketLocation
 from tests.integration.operator.test_guild_exports import exported
 from tests.integration.support.personal_data import download_export, wait_for_export
 from tests.support.cli import hearth

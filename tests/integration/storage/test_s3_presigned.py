@@ -18,7 +18,8 @@ from hearth.actions.messages.files.direct_uploads import collect_direct_uploads
 from hearth.actions.messages.files.garbage_collection import UPLOAD_TTL_S, collect_files
 from hearth.config import load
 from hearth.server.bootstrap import open_runtime
-from hearth.store.files.bucket import BucketLocation, S3Bucket, blob_key
+from hearth.store.files.bucket import S3Bucket, blob_key
+from hearth.store.files.bucket_location import BucketLocation
 from hearth.store.files.presigned_urls import COPY_SOURCE_HEADER
 from hearth.store.transfer.file_state import is_transferring
 from hearth.util.clock import SystemClock

@@ -22,7 +22,7 @@ from hearth.commands.config import load_config
 from hearth.commands.doctor.upgrades import check_versions
 from hearth.server.bootstrap import open_runtime
 from hearth.server.storage.files import open_files
-from hearth.server.upgrades.migration import run_snapshot_expiry
+from hearth.server.upgrades.snapshot_expiry import run_snapshot_expiry
 from hearth.store.metadata import SqlMetadataStore
 from hearth.store.metadata.backends import import_postgres
 from hearth.store.sql.migrate import load_migrations, migrate

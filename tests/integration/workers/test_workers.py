@@ -11,7 +11,7 @@ from typing import Any
 import aiohttp
 import pytest
 
-from hearth.server.run import LATE_IDLE_TIMEOUT_S
+from hearth.server.shutdown import LATE_IDLE_TIMEOUT_S
 from tests.integration.conftest import GuildEnv
 from tests.support.cluster.voice_traffic import Caller, run_call, wait_for_audio
 from tests.support.harness import Client, Gateway, Server, poll_until, wait_until

@@ -6,7 +6,7 @@ from contextlib import asynccontextmanager
 from aiohttp import web
 from aiohttp.test_utils import RawTestServer
 
-from hearth.store.files.bucket import BucketLocation
+from hearth.store.files.bucket_location import BucketLocation
 
 
 def error(status: int, code: str = "", message: str = "") -> web.Response:

@@ -10,7 +10,7 @@ from itertools import count
 from pathlib import Path
 from typing import Any
 
-from hearth.store.files.bucket import BucketLocation
+from hearth.store.files.bucket_location import BucketLocation
 from tests.support.harness import POLL_INTERVAL_S, START_TIMEOUT_S, reserve_port
 
 KEY, SECRET, BUCKET = "hearth-test", "correct-horse", "files"

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from hearth.core.messages.files.s3_signing import S3Signer
-from hearth.store.files.bucket import BucketLocation
+from hearth.store.files.bucket_location import BucketLocation
 from tests.support.harness import POLL_INTERVAL_S, START_TIMEOUT_S, reserve_port
 from tests.support.requirements import CACHE
 from tests.support.services.s3 import KEY, SECRET

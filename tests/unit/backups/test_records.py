@@ -9,7 +9,7 @@ import pytest
 
 from hearth.commands.doctor.backups import evaluate_backups
 from hearth.config import ConfigError, load
-from hearth.config.backups import BackupsConfig
+from hearth.config.sections import BackupsConfig
 from hearth.core.backups.manifest import FileDigest
 from hearth.core.backups.retention import BackupRecord, RetentionPolicy, find_expired
 from hearth.server.backups.schedule import last_due

@@ -8,14 +8,9 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
-from hearth.commands.doctor.findings import (
-    check_addresses,
-    check_certificate,
-    check_clock,
-    check_endpoint,
-    check_ports,
-    check_routes,
-)
+from hearth.commands.doctor.clock import check_clock
+from hearth.commands.doctor.tls import check_certificate
+from hearth.commands.doctor.voice import check_addresses, check_endpoint, check_ports, check_routes
 from hearth.config import Config, HttpConfig, Ip, TlsConfig, VoiceConfig
 from hearth.core.voice.ports import MediaRoute
 

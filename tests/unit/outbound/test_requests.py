@@ -10,7 +10,8 @@ from hearth.config import load
 from hearth.core.ports.errors import StorageUnavailableError
 from hearth.net.outbound.releases import download_release
 from hearth.server.tls.issuers import AcmeIssuer, IssuanceError
-from hearth.store.files.bucket import BucketLocation, S3Bucket
+from hearth.store.files.bucket import S3Bucket
+from hearth.store.files.bucket_location import BucketLocation
 from tests.support.paths import ROOT
 
 SOURCE = ROOT / "hearth"

@@ -11,7 +11,7 @@ from msgspec.structs import fields
 
 from hearth.config import SECTIONS, Config, ConfigError, env_var_name, load
 from hearth.config.docs import read_docstrings, render_example, render_reference
-from hearth.config.sso import SsoConfig
+from hearth.config.sections import SsoConfig
 from tests.support.paths import ROOT
 
 ALL = [(section, known.name) for section, kind in SECTIONS.items() for known in fields(kind)]

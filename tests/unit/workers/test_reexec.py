@@ -8,7 +8,7 @@ WORKERS = {100 + place: WorkerProcess(place, place, 0.0) for place in range(4)}
 
 
 def places(workers: dict[int, WorkerProcess]) -> list[int]:
-    return [worker.place for worker in workers.values()]
+    return [worker.slot for worker in workers.values()]
 
 
 def test_a_successor_of_this_version_keeps_all_slots():

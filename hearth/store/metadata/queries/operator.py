@@ -9,6 +9,8 @@ from hearth.store.metadata.tables import Table
 
 OPERATOR_LOG = Table(OperatorLogEntry, "operator_log", ids=["id"])
 ALERTS = Table(Alert, "alerts", ["key"])
+STORED_SETTINGS = Table(StoredSettings, "stored_settings")
+STATISTICS = Table(StatisticsSample, "figures", ["step_s", "slot"])
 
 _TOTALS = ", ".join(
     f"(SELECT {what})"
@@ -86,14 +88,6 @@ class OperatorQueries(BaseQueries):
         )
         rows = await self._database.read(lambda c: c.bulk(columns, source))
         return [OperatorListRow(id, name, state, at is not None) for id, name, state, at in rows]
-
-
-STORED_SETTINGS = Table(StoredSettings, "stored_settings")
-STATISTICS = Table(StatisticsSample, "figures", ["step_s", "slot"])
-
-
-class MaintenanceQueries(BaseQueries):
-    """Reads of the settings and figures."""
 
     async def stored_settings(self) -> StoredSettings | None:
         return await self._one(STORED_SETTINGS, "id = ?", 1)

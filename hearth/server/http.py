@@ -1,0 +1,145 @@
+"""Builds the HTTP server and its listeners, for the leader and for workers alike."""
+
+import logging
+import resource
+from collections.abc import Awaitable, Callable
+from datetime import UTC, datetime
+from typing import TypeVar
+
+from msgspec import Struct
+
+from hearth.config import Config
+from hearth.core.operations import Principal
+from hearth.net.gateway.connection import Gateway
+from hearth.net.listeners import Listener, bind_sockets, inherited_sockets
+from hearth.net.proxies import TrustedProxies, is_local
+from hearth.net.rest.app import HttpApp, http_logger
+from hearth.net.rest.http_server import ConnectionLimiter, HttpServer
+from hearth.net.tls.certificate import ServerCertificate
+from hearth.net.tls.challenges import ChallengeResponder
+from hearth.runtime.runtime import Runtime
+from hearth.server.jobs import (
+    DAY_S,
+    run_periodically,
+)
+from hearth.server.tls.https import create_trust_page
+from hearth.server.workers.supervisor import Worker
+from hearth.util.metrics import Metrics
+from hearth.util.tasks import BackgroundTasks
+
+logger = logging.getLogger(__name__)
+
+T = TypeVar("T")
+
+MAX_REQUEST_LINE_BYTES = 16 << 10
+"""Maximum length of a request's first line. A search can have 1024 characters of 12 bytes."""
+
+
+class ServerHooks(Struct, frozen=True):
+    """Facts about the whole server, which every worker can tell."""
+
+    count_request: Callable[[Principal], None]
+    """Counts the request of a user against the limit over all operations."""
+    unready_reason: Callable[[], Awaitable[str | None]]
+    """Returns why the server should get no requests now."""
+    render_metrics: Callable[[], Awaitable[str]]
+    """Returns the metrics."""
+
+
+def create_http_server(
+    config: Config,
+    runtime: Runtime,
+    gateway: Gateway,
+    metrics: Metrics,
+    hooks: ServerHooks,
+    worker: Worker | None,
+) -> tuple[HttpApp, HttpServer]:
+    """Return the HTTP API, and the server that gives it requests."""
+    http = config.http
+    proxies = TrustedProxies(http.trusted_proxies)
+    requests = None if worker is None else worker.requests
+    sessions = None if worker is None else worker.sessions
+
+    def unlimited(address: str) -> bool:
+        return is_local(address) or proxies.trusts(address)
+
+    rest = HttpApp(
+        runtime,
+        gateway,
+        public_url=http.public_url,
+        count=hooks.count_request,
+        proxies=proxies,
+        limiter=ConnectionLimiter(http.connections_per_address, unlimited, sessions),
+        metrics=metrics,
+        report=hooks.render_metrics,
+        unready=hooks.unready_reason,
+        metrics_token=config.metrics.token,
+        # Reading the web client would delay each takeover in a cluster.
+        has_clients=config.cluster.address is None or not runtime.is_leader,
+    )
+    rest.trust = create_trust_page(config)
+    server = HttpServer(
+        rest.handle,
+        limiter=ConnectionLimiter(http.connections_per_address, unlimited, requests),
+        head_timeout_s=http.head_timeout_s,
+        body_rate_bytes=http.body_rate_bytes,
+        request_factory=rest.create_request,
+        max_line_size=MAX_REQUEST_LINE_BYTES,
+        logger=http_logger,
+    )
+    server.upgrade, server.fast_path = rest.upgrade, rest.try_fast_path
+    return rest, server
+
+
+def load_certificate(config: Config, tasks: BackgroundTasks) -> ServerCertificate | None:
+    """Return the certificate of the settings, which `tasks` keep current. Raises BadCertificate."""
+    if config.tls.certificate is None or config.tls.key is None:
+        return None
+    challenges = ChallengeResponder(config.server.data) if config.tls.names else None
+    certificate = ServerCertificate(config.tls.certificate, config.tls.key, challenges)
+    certificate.warn_if_expiring(datetime.now(UTC))
+    tasks.start(run_periodically(1.0, certificate.refresh), name="certificate")
+    tasks.start(
+        run_periodically(DAY_S, lambda: certificate.warn_if_expiring(datetime.now(UTC))),
+        name="certificate-end",
+    )
+    return certificate
+
+
+async def create_listeners(
+    config: Config,
+    http: HttpServer,
+    tls: ServerCertificate | None,
+    worker: Worker | None,
+    *,
+    accept: bool = True,
+) -> list[Listener]:
+    """Accept connections, with TLS if there is a certificate. Without `accept`, they only wait."""
+    # The launcher of several workers keeps their sockets open, as systemd does.
+    passed = inherited_sockets() if worker is None else worker.sockets
+    opened = bind_sockets(config.http.listen, passed) if worker is None else worker.sockets
+    listeners = [Listener(http, sock, tls, owns_socket=sock not in passed) for sock in opened]
+    for listener in listeners:
+        if accept:
+            await listener.open()
+        else:
+            listener.start_backlog()
+    return listeners
+
+
+def raise_open_file_limit() -> None:
+    """Raise the limit of open sockets to what the system allows. Shells often set it to 1,024."""
+    _, hard_limit = resource.getrlimit(resource.RLIMIT_NOFILE)
+    try:
+        resource.setrlimit(resource.RLIMIT_NOFILE, (hard_limit, hard_limit))
+    except (OSError, ValueError) as error:
+        logger.info("open files not raised reason=%s", error)
+
+
+def make_async(value: Callable[[], T]) -> Callable[[], Awaitable[T]]:
+    """Return a coroutine function for a function that need not wait."""
+
+    async def result() -> T:
+        return value()
+
+    return result

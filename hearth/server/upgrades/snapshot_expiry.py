@@ -1,0 +1,41 @@
+"""Deletes the pre-upgrade snapshot when its retention period is over."""
+
+import asyncio
+import logging
+import time
+
+from hearth.config import Config
+from hearth.store.upgrades import snapshot
+
+logger = logging.getLogger(__name__)
+
+DAY_S = 86_400.0
+
+
+async def run_snapshot_expiry(config: Config) -> None:
+    """Delete the snapshot in time on a node that is not the owner, until cancelled."""
+    while True:
+        work = asyncio.create_task(asyncio.to_thread(expire_snapshot, config, time.time()))
+        try:
+            await asyncio.shield(work)
+        except OSError as error:
+            logger.warning("snapshot not deleted reason=%s", error)
+        finally:
+            await asyncio.wait([work])  # A takeover writes its snapshot into the same folder.
+        await asyncio.sleep(DAY_S)
+
+
+def expire_snapshot(config: Config, wall: float) -> None:
+    """Delete an old snapshot: it has messages and accounts that people have deleted since."""
+    data = config.server.data
+    snapshot.clean_up(
+        data
+    )  # A node that was killed during its snapshot may never be the owner again.
+    upgrade = snapshot.read_last_upgrade(data)
+    created_at = 0.0 if upgrade is None else upgrade.wall
+    if (
+        data / snapshot.SNAPSHOT_DIR
+    ).exists() and wall > created_at + config.updates.snapshot_days * DAY_S:
+        snapshot.discard(data, snapshot.SNAPSHOT_DIR)
+        snapshot.clean_up(data)
+        logger.info("snapshot deleted days=%d", config.updates.snapshot_days)
