@@ -7,7 +7,7 @@ import pytest
 from argon2 import PasswordHasher
 from argon2.profiles import CHEAPEST
 
-from hearth.actions.users.auth import login
+from hearth.actions.users.auth import passwords
 from tests.actions.support.app import AppHarness, SharedStores
 from tests.support.services.postgres import shared_store
 
@@ -17,8 +17,8 @@ def _cheap_hashes() -> Iterator[None]:
     """Hash passwords with the fastest settings: these tests check log-in rules, not the hash."""
     hasher = PasswordHasher.from_parameters(CHEAPEST)
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(login, "_hasher", hasher)
-        patch.setattr(login, "_DUMMY_HASH", hasher.hash("nobody"))
+        patch.setattr(passwords, "_hasher", hasher)
+        patch.setattr(passwords, "_DUMMY_HASH", hasher.hash("nobody"))
         yield
 
 

@@ -3,7 +3,7 @@
 from argon2 import PasswordHasher
 from argon2.profiles import CHEAPEST
 
-from hearth.actions.users.auth import login
+from hearth.actions.users.auth import passwords
 
 
 def enable() -> None:
@@ -11,5 +11,5 @@ def enable() -> None:
 
     `tests/integration/users/auth/test_login.py` checks the normal settings.
     """
-    login._hasher = PasswordHasher.from_parameters(CHEAPEST)
-    login._DUMMY_HASH = login._hasher.hash("nobody")
+    passwords._hasher = PasswordHasher.from_parameters(CHEAPEST)
+    passwords._DUMMY_HASH = passwords._hasher.hash("nobody")

@@ -70,7 +70,7 @@ class MemoryLog:
             raise RuntimeError("the message log is closed")
         writes = entry.kind in ADDITIONS or entry.kind is EntryKind.UPDATE
         if (entry.value is None) is writes:
-            raise ValueError("but for a create and an update, an entry has no value")
+            raise ValueError("additions and updates need a value; any other entry has no value")
         if entry.kind not in REMOVALS:
             self.require_space()
         if writes or entry.kind is EntryKind.DELETE:

@@ -48,7 +48,7 @@ SETTINGS = {
         {
             "core/permissions.py": "type permission_overwrites:overwrites owner:owner_id",
             "core/bots/commands/permissions.py": "nsfw",
-            "actions/messages/messages.py": "rate_limit_per_user",
+            "actions/messages/slow_mode.py": "rate_limit_per_user",
             "core/voice/permissions.py": "user_limit",
             "core/voice/placement.py": "rtc_region",
             "actions/threads/start.py": "default_auto_archive_duration "

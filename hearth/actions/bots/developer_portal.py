@@ -11,10 +11,11 @@ from hearth.actions.bots.applications import (
 )
 from hearth.actions.bots.scopes import ApplicationOwnerScope
 from hearth.actions.messages.files.assets import IMAGE_BODY_BYTES
-from hearth.actions.users.auth.login import make_token, reauthenticate
+from hearth.actions.users.auth.login import reauthenticate
 from hearth.actions.users.auth.registration import require_username_available, save_account
 from hearth.actions.users.auth.revoked_sessions import revocation_rows
 from hearth.actions.users.auth.tickets import require_active_session
+from hearth.actions.users.auth.tokens import make_token
 from hearth.core.bots.models import (
     ApplicationAllowance,
     ApplicationCreate,

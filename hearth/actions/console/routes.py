@@ -17,7 +17,9 @@ from hearth.actions.console.scopes import (
     require_proof,
 )
 from hearth.actions.operator.operator_log import log_operator_action
-from hearth.actions.users.auth.login import begin_attempt, consume_mfa_code, reauthenticate
+from hearth.actions.users.auth.attempts import begin_attempt
+from hearth.actions.users.auth.login import reauthenticate
+from hearth.actions.users.auth.mfa_codes import consume_mfa_code
 from hearth.actions.users.auth.tickets import require_active_session
 from hearth.core.errors import NOT_IN_CONSOLE, ApiError, invalid_form
 from hearth.core.operations import OPERATIONS, OPERATOR, operation

@@ -27,8 +27,7 @@ from hearth.core.errors import (
 )
 from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.channels import Channel, ChannelType
-from hearth.core.guilds.events import InviteCreate as InviteCreated
-from hearth.core.guilds.events import InviteDelete
+from hearth.core.guilds.events import InviteCreate, InviteDelete
 from hearth.core.guilds.invites import (
     STREAM_TARGET,
     Invite,
@@ -154,7 +153,7 @@ async def create_channel_invite(scope: ChannelScope, body: InviteCreateForm) -> 
         delete=expired,
         store_only=[] if targets is None else [targets],
         audit=[AuditDraft(AuditAction.INVITE_CREATE, None, _audit_changes(None, invite))],
-        events=[InviteCreated(invite)],
+        events=[InviteCreate(invite)],
     )
     return await _render_for_member(scope, invite)
 

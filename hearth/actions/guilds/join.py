@@ -45,7 +45,6 @@ from hearth.runtime.user_settings import load_user_settings
 
 MAX_GUILD_MEMBERS = 500_000
 MAX_GUILDS_PER_USER = 100
-"""Maximum number of guilds per person."""
 
 NO_JOIN_MESSAGES = 1 << 0
 """System channel flag that turns off messages about new members."""

@@ -224,11 +224,11 @@ def _can_quote(scope: GuildScope, rule: AutomodRule, location: ViolationLocation
 # Timeouts
 
 
-async def _time_out(scope: GuildScope, rule: AutomodRule, timeout: AutomodTimeout) -> None:
+async def _time_out(scope: GuildScope, rule: AutomodRule, request: AutomodTimeout) -> None:
     async def commit() -> None:
         params = {"guild_id": rule.guild_id}
         try:
-            await dispatch(scope.runtime, OPERATIONS["time_out_caught"], SYSTEM, params, timeout)
+            await dispatch(scope.runtime, OPERATIONS["time_out_caught"], SYSTEM, params, request)
         except ApiError as exc:
             await report_rule_error(scope, rule, exc)
 

@@ -5,8 +5,8 @@ from collections.abc import Awaitable, Callable, Sequence
 from typing import TypeVar
 
 from hearth.actions.messages.consumers.unread import catch_up
+from hearth.actions.messages.delete import delete_messages
 from hearth.actions.messages.files.attachments import delete_files
-from hearth.actions.messages.messages import delete_messages
 from hearth.actions.messages.render import decode_messages, get_messages
 from hearth.actions.messages.undo import UndoActionResolver, begin_deletion, retain_for_undo
 from hearth.core.errors import MESSAGE_TOO_OLD, SYSTEM_MESSAGE, ApiError

@@ -14,10 +14,10 @@ from collections.abc import Mapping, Sequence
 from msgspec import UNSET, Struct
 from msgspec.structs import replace
 
+from hearth.actions.messages.create import write_message
 from hearth.actions.messages.dm_access import require_dm_access
 from hearth.actions.messages.expressions.stickers import resolve_stickers
 from hearth.actions.messages.files.attachments import attachment_rows, prepare_attachments
-from hearth.actions.messages.messages import write_message
 from hearth.actions.messages.render import decode_messages
 from hearth.actions.messages.scheduled_nonces import NonceHistory
 from hearth.core.commits import Entity

@@ -9,13 +9,14 @@ from msgspec import Meta, Struct
 from hearth.actions.bots.developer_portal import create_application_with_bot, rotate_bot_token
 from hearth.actions.guilds.guilds import default_channels
 from hearth.actions.operator.operator_log import get_operator_id, log_operator_action
-from hearth.actions.users.auth.login import issue_token, make_credential
+from hearth.actions.users.auth.passwords import make_credential
 from hearth.actions.users.auth.registration import (
     create_one_time_link,
     require_username_available,
     save_account,
 )
 from hearth.actions.users.auth.security_emails import notify_operator_reset
+from hearth.actions.users.auth.tokens import issue_token
 from hearth.core.bots.models import INTENT_FLAGS
 from hearth.core.commits import Entity
 from hearth.core.errors import (

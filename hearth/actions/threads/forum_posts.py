@@ -6,8 +6,8 @@ from msgspec import Struct
 from msgspec.structs import asdict, replace
 
 from hearth.actions.messages.automod import screen_title
+from hearth.actions.messages.create import compose_first_message, send_message
 from hearth.actions.messages.files.attachments import attachment_rows
-from hearth.actions.messages.messages import compose_first_message, send_message
 from hearth.actions.messages.render import render_messages, try_decode_message
 from hearth.actions.messages.thread_activity import users_added_by
 from hearth.actions.threads.forum_tags import validate_tags

@@ -54,8 +54,6 @@ from hearth.runtime.user_settings import load_user_settings
 DM_GUILD_ID = 0
 """Stands for private channels in place of a guild's ID."""
 
-Wrong = tuple[tuple[str | int, ...], str, str]
-
 
 # Settings in JSON
 

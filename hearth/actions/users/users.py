@@ -11,7 +11,8 @@ from msgspec.structs import replace
 from hearth.actions.guilds.former_names import former_name_rows
 from hearth.actions.messages.automod import screen_profile
 from hearth.actions.messages.files.assets import IMAGE_BODY_BYTES, ImageChange, prepare_image_change
-from hearth.actions.users.auth.login import make_credential, reauthenticate
+from hearth.actions.users.auth.login import reauthenticate
+from hearth.actions.users.auth.passwords import make_credential
 from hearth.actions.users.auth.registration import (
     emailed_reset_links,
     password_reset_links,

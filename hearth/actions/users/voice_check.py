@@ -5,7 +5,7 @@ from collections.abc import Sequence
 
 from msgspec import Struct
 
-from hearth.actions.users.auth.login import request_info
+from hearth.actions.users.auth.tokens import request_info
 from hearth.core.errors import FEATURE_DISABLED, UNAUTHORIZED, ApiError
 from hearth.core.ids import created_ms
 from hearth.core.operations import operation

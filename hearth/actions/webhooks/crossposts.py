@@ -9,8 +9,8 @@ from msgspec.structs import replace
 from hearth.actions.messages.consumers.journal import consume_batch, run_consumer
 from hearth.actions.messages.copies import copy_files, with_content_of
 from hearth.actions.messages.copy_sync import follow_journal
+from hearth.actions.messages.edit import post_change
 from hearth.actions.messages.files.attachments import delete_files
-from hearth.actions.messages.messages import post_change
 from hearth.actions.messages.render import decode_messages, try_decode_message
 from hearth.actions.webhooks.followed_channels import get_followed_channel
 from hearth.actions.webhooks.scopes import exceeds_bot_cap

@@ -8,14 +8,9 @@ from typing import ClassVar, cast
 
 from msgspec import UNSET
 
-from hearth.actions.messages.messages import (
-    compose_edit,
-    compose_message,
-    remove_message,
-    send_edit,
-    send_message,
-    store_message,
-)
+from hearth.actions.messages.create import compose_message, send_message, store_message
+from hearth.actions.messages.delete import remove_message
+from hearth.actions.messages.edit import compose_edit, send_edit
 from hearth.actions.messages.render import render_messages, require_message
 from hearth.actions.threads.forum_posts import NewPost, compose_post, publish_post
 from hearth.actions.webhooks.avatars import resolve_avatar_url

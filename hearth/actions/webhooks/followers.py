@@ -5,7 +5,7 @@ from functools import partial
 from msgspec import Struct
 from msgspec.structs import replace
 
-from hearth.actions.messages.messages import send_edit
+from hearth.actions.messages.edit import send_edit
 from hearth.actions.messages.render import (
     get_referenced_message,
     load_message_users,

@@ -61,7 +61,8 @@ def read_user_ids(data: bytes) -> dict[int, int]:
             found.setdefault(user_id, line)
         elif _ROUNDED.fullmatch(cell):
             raise InvalidTargetListError(
-                f"Line {line}: a spreadsheet rounded the ID to {cell[:_MAX_QUOTED_LENGTH]}. {TEXT_FORMAT_HINT}"
+                f"Line {line}: a spreadsheet rounded the ID to {cell[:_MAX_QUOTED_LENGTH]}."
+                f" {TEXT_FORMAT_HINT}"
             )
         elif _normalize_heading(cell) not in _HEADINGS:
             what = (

@@ -109,12 +109,6 @@ class TypingStart(Event):
         return d
 
 
-# Events of a person's friends, notes, settings and sessions (discord-userdoccers, "Gateway
-# events").
-#
-# All sessions of the person get them.
-
-
 class UserEvent(Event):
     """An event for one person."""
 

@@ -72,7 +72,10 @@ class ChannelHeads:
         for channel_id in sorted(recorded.keys() | found.keys()):
             recorded_id, actual_id = recorded.get(channel_id), found.get(channel_id)
             if recorded_id != actual_id:
-                yield f"Channel {channel_id} ends with message {actual_id}, its table says {recorded_id}."
+                yield (
+                    f"Channel {channel_id} ends with message {actual_id},"
+                    f" its table says {recorded_id}."
+                )
 
 
 def last_message_id(cursor: "Cursor", channel_id: int) -> int | None:

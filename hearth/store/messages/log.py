@@ -1,4 +1,12 @@
-"""The message log on LMDB: durable, in order, and written in groups."""
+"""The message log: durable, ordered message storage on LMDB, with group commit.
+
+`put` queues an entry and returns. A writer thread (`writer.py`) commits everything that is queued
+in one transaction, so concurrent messages share an fsync. Subscribers then receive the results on
+the event loop, in order. Until then, `get` serves a queued message from memory.
+
+Each transaction also appends a row to the journal, which search indexing, unread counts and other
+consumers follow. `reader.py` has the read methods, and `tables.py` the on-disk layout.
+"""
 
 import asyncio
 import time
@@ -17,26 +25,17 @@ from hearth.core.ports.errors import StorageOpenError, StorageUnavailableError
 from hearth.store.messages.journal_cache import JournalCache
 from hearth.store.messages.reader import LogReader
 from hearth.store.messages.swap import remove_stage
-from hearth.store.messages.tables import LogTables, UnknownLogFormatError, message_key
+from hearth.store.messages.tables import LogTables, message_key
 from hearth.store.messages.upstream import Upstream
 from hearth.store.messages.writer import BatchOutcome, LogWriter, QueuedEntry
 
-__all__ = ["LmdbLog", "UnknownLogFormatError"]
-
-_pack = message_key.pack
+_pack_key = message_key.pack
 
 
 class LmdbLog(LogReader):
-    """`MessageLog` in the directory `path`; the port explains the methods.
+    """The writable implementation of `MessageLog`, which documents the shared methods.
 
-    Create it on the event loop, which gets all results.
-
-    No other process may have the directory open for writing; the lock of the data directory ensures
-    that. While less than `reserve_bytes` of the disk are free, `put` raises `StorageFullError`,
-    except for removals, which make room. `wall` returns epoch seconds.
-
-    `sync=False` loses acknowledged messages at a power cut. It exists for the test that watches the
-    order of flush and acknowledgement.
+    Create it on the event loop. The data directory's lock ensures that only one process writes.
     """
 
     def __init__(
@@ -50,20 +49,25 @@ class LmdbLog(LogReader):
         sync: bool = True,
         upstream: Upstream | None = None,
     ) -> None:
-        """With `upstream`, this log is a copy: each transaction is stored there first."""
+        """Open or create the log in the directory `path`.
+
+        Below `reserve_bytes` of free disk space, the log accepts only removals. With `upstream`,
+        it is a replica, and each transaction is stored upstream first. `sync=False` is for tests
+        only, because a power failure would lose acknowledged messages.
+        """
         super().__init__(LogTables(path, map_size_bytes, sync=sync))
+        remove_stage(path)  # A crash may have interrupted a compaction.
         self._upstream = upstream
-        remove_stage(path)
-        self._compaction: asyncio.Task[None] | None = None
         self._subscribers = [] if committed is None else [committed]
-        self._last_pins: dict[int, int | None] = {}
         self._cache = JournalCache()
+        self._last_pins: dict[int, int | None] = {}
+        self._compaction: asyncio.Task[None] | None = None
         self._closed = False
         self._writer = LogWriter(
             self._tables, self._on_commit, wall=wall, reserve_bytes=reserve_bytes, upstream=upstream
         )
 
-    # Changes
+    # Writes
 
     def subscribe(self, committed: CommitCallback) -> None:
         self._subscribers.append(committed)
@@ -72,37 +76,62 @@ class LmdbLog(LogReader):
         if self._closed:
             raise RuntimeError("the message log is closed")
         kind = entry.kind
-        writes = kind in ADDITIONS or kind is EntryKind.UPDATE
-        if (entry.value is None) is writes:
-            raise ValueError("but for a create and an update, an entry has no value")
-        if (low := self._writer.blocking_error) is not None and kind not in REMOVALS:
-            raise low.copy()
-        key = _pack(entry.channel_id, entry.id)
-        if writes or kind is EntryKind.DELETE:
+        needs_value = kind in ADDITIONS or kind is EntryKind.UPDATE
+        has_value = entry.value is not None
+        if has_value != needs_value:
+            raise ValueError("additions and updates need a value; any other entry has no value")
+        # Removals are always accepted, because they are how a full disk gets space back.
+        error = self._writer.blocking_error
+        if error is not None and kind not in REMOVALS:
+            raise error.copy()
+
+        key = _pack_key(entry.channel_id, entry.id)
+        if has_value or kind is EntryKind.DELETE:
             self._pending[key] = entry
         self._writer.put(key, entry)
 
     def require_space(self) -> None:
-        if (low := self._writer.blocking_error) is not None:
-            raise low.copy()
+        error = self._writer.blocking_error
+        if error is not None:
+            raise error.copy()
 
     def flush_soon(self) -> None:
         self._writer.skip_delay.set()
 
     def _on_commit(self, batch: list[QueuedEntry], outcome: BatchOutcome) -> None:
-        """Read these entries from the disk from now on, then report their outcome."""
+        """Update the in-memory state first, so that subscribers read what was committed."""
         pending = self._pending
         for key, entry in batch:
-            if pending.get(key) is entry:
+            if pending.get(key) is entry:  # A newer edit of the message may still be queued.
                 del pending[key]
             if entry.kind is not EntryKind.CREATE:
                 self._last_pins.pop(entry.channel_id, None)
         self._cache.add(outcome)
-        for committed in self._subscribers:
-            committed(outcome)
+        for subscriber in self._subscribers:
+            subscriber(outcome)
+
+    # Cached reads
+
+    def _read_committed(self, keys: list[bytes]) -> list[bytes]:
+        return self._cache.records(keys) or super()._read_committed(keys)
+
+    async def journal(self, after: int, limit: int, entries: int | None = None) -> list[JournalRow]:
+        if entries is not None:
+            cached = self._cache.rows(after, limit, entries)
+            if cached is not None:
+                return cached
+        return await super().journal(after, limit, entries)
+
+    def last_pin_ms(self, channel_id: int) -> int | None:
+        # Every serialized channel includes this timestamp, so cache it.
+        if channel_id not in self._last_pins:
+            self._last_pins[channel_id] = super().last_pin_ms(channel_id)
+        return self._last_pins[channel_id]
+
+    # Maintenance
 
     async def between_commits(self, work: Callable[[], int]) -> int:
-        """Return the result of `work`, which runs in the writer while nothing is written."""
+        """Run `work` in the writer thread between two transactions, and return its result."""
         return await self._writer.run(work)
 
     async def trim(self, before: int) -> int:
@@ -113,26 +142,26 @@ class LmdbLog(LogReader):
         return deleted
 
     async def purge(self, channel_id: int) -> int:
-        # The journal has no rows for this, but `check` knows of purged channels.
         try:
             return await self._writer.purge(channel_id)
         finally:
-            self._cache.clear()
+            self._cache.clear()  # A purge bypasses the journal, so the cache never sees it.
 
     async def compact(self, reserve_bytes: int) -> None:
-        """Rewrite the file without the remains of deleted messages. Writing goes on meanwhile.
+        """Rewrite the file without any trace of deleted messages, while writes continue.
 
-        No `Instant` may be open. Raises `StorageFullError`, `StorageOpenError`, OSError,
-        lmdb.Error.
+        No `LogSnapshot` may be open. Raises `StorageFullError`, `StorageOpenError`, `OSError` or
+        `lmdb.Error`.
         """
         async with self._scan_lock:
             if self._closed:
                 raise StorageOpenError("The server is stopping.")
+            # A separate task lets `close` cancel the compaction.
             self._compaction = asyncio.create_task(self._compact(reserve_bytes))
             await self._compaction
 
     async def _compact(self, reserve_bytes: int) -> None:
-        from hearth.store.messages.compaction import compact
+        from hearth.store.messages.compaction import compact  # Not needed at startup.
 
         await compact(self._writer, reserve_bytes, self._switch)
 
@@ -148,46 +177,32 @@ class LmdbLog(LogReader):
             await asyncio.to_thread(self._upstream.close)
         await super().close()
 
-    # Reads
-
-    def _read_committed(self, keys: list[bytes]) -> list[bytes]:
-        return self._cache.records(keys) or super()._read_committed(keys)
-
-    async def journal(self, after: int, limit: int, entries: int | None = None) -> list[JournalRow]:
-        rows = None if entries is None else self._cache.rows(after, limit, entries)
-        return await super().journal(after, limit, entries) if rows is None else rows
-
-    def last_pin_ms(self, channel_id: int) -> int | None:
-        # Each channel that is shown has it, so it is remembered until a pin changes.
-        if channel_id not in self._last_pins:
-            self._last_pins[channel_id] = super().last_pin_ms(channel_id)
-        return self._last_pins[channel_id]
-
     # Health
 
     def queue_length(self) -> int:
-        """Return how many messages wait for the disk."""
+        """Return the number of messages with uncommitted changes."""
         return len(self._pending)
 
+    def rejection_reason(self) -> str | None:
+        """Return the local reason why new messages are being rejected, if any."""
+        error = self._writer.blocking_error or self._writer.last_full_error
+        if error is not None and not isinstance(error, StorageUnavailableError):
+            return error.reason
+        if not self._closed and not self._writer.is_alive():
+            return "log stopped"
+        return None
+
     def problem(self) -> str | None:
-        """Return why the upstream store needs the operator, if it does."""
-        upstream = self._upstream
-        return None if upstream is None else upstream.problem()
+        """Return an upstream problem that needs the operator's attention, if any."""
+        return None if self._upstream is None else self._upstream.problem()
 
     def is_upstream_unavailable(self) -> bool:
-        """Return whether messages cannot be stored elsewhere now, and are refused if that lasts."""
-        upstream = self._upstream
-        is_silent = upstream is not None and upstream.is_silent
-        return is_silent or isinstance(self._writer.blocking_error, StorageUnavailableError)
+        """Return whether the upstream store is unresponsive or failing writes."""
+        if self._upstream is not None and self._upstream.is_silent:
+            return True
+        return isinstance(self._writer.blocking_error, StorageUnavailableError)
 
     def confirmed(self) -> tuple[int, int]:
-        """Return `Upstream.confirmed`. This log must be a copy."""
+        """Return the number and time of the last transaction stored upstream. Replicas only."""
         assert self._upstream is not None
         return self._upstream.confirmed
-
-    def rejection_reason(self) -> str | None:
-        """Return why this machine takes no new messages now; None if it does."""
-        full = self._writer.blocking_error or self._writer.last_full_error
-        if full is not None and not isinstance(full, StorageUnavailableError):
-            return full.reason
-        return None if self._closed or self._writer.is_alive() else "log stopped"

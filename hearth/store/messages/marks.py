@@ -227,14 +227,20 @@ class MarkTables:
                 value = txn.get(key + name, db=self._tallies)
                 recorded = 0 if value is None else _tally.unpack_from(value)[0]
                 if recorded != count:
-                    yield f"{_describe_key(key)} has {count} marks {name!r}, its tally says {recorded}."
+                    yield (
+                        f"{_describe_key(key)} has {count} marks {name!r},"
+                        f" its tally says {recorded}."
+                    )
         with txn.cursor(self._tallies) as cursor, txn.cursor(self._marks) as marks:
             for full_key, value in cursor.iternext():
                 prefix = _mark_key(full_key[:_KEY_BYTES], full_key[_KEY_BYTES:])
                 if not marks.set_range(prefix) or not marks.key().startswith(prefix):
                     recorded = _tally.unpack_from(value)[0]
                     name = full_key[_KEY_BYTES:]
-                    yield f"{_describe_key(full_key)} has 0 marks {name!r}, its tally says {recorded}."
+                    yield (
+                        f"{_describe_key(full_key)} has 0 marks {name!r},"
+                        f" its tally says {recorded}."
+                    )
 
 
 def _seek_messages(cursor: "Cursor", channel_id: int, ids: Sequence[int]) -> Iterator[int]:

@@ -5,7 +5,8 @@ from typing import Any
 import pytest
 
 from hearth.actions.bots.request_log import find_application_by_token
-from hearth.actions.users.auth.login import issue_token, make_credential
+from hearth.actions.users.auth.passwords import make_credential
+from hearth.actions.users.auth.tokens import issue_token
 from hearth.core import errors
 from hearth.core.errors import ApiError
 from hearth.core.operations import OPERATIONS, SYSTEM

@@ -7,7 +7,7 @@ from typing import Any
 import msgspec
 import pytest
 
-from hearth.actions.users.auth.login import make_token
+from hearth.actions.users.auth.tokens import make_token
 from hearth.core.errors import SLOWMODE, UNKNOWN_MESSAGE, ApiError
 from hearth.core.messages.events import MessageCreate
 from hearth.core.users.models import Application, User

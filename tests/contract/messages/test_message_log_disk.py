@@ -19,7 +19,7 @@ from hearth.core.messages.log import EntryNotFoundError
 from hearth.core.messages.record import decode_record
 from hearth.core.ports.errors import StorageFullError
 from hearth.store.messages import journal, writer
-from hearth.store.messages.log import UnknownLogFormatError
+from hearth.store.messages.tables import UnknownLogFormatError
 from tests.contract.messages.test_message_log import TEN_MINUTES_S, Rig, message, pair, tamper
 
 

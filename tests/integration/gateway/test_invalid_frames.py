@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from hearth.actions.users.auth.login import issue_token
+from hearth.actions.users.auth.tokens import issue_token
 from hearth.net.gateway.connection import Gateway as Sockets
 from hearth.net.gateway.connection import GatewayConnection
 from hearth.net.gateway.session import MAX_EVENTS, STALL_TIMEOUT_S

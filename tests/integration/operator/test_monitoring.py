@@ -9,7 +9,7 @@ from typing import Any
 import aiohttp
 import pytest
 
-from hearth.actions.users.auth.login import FREE_ATTEMPTS_PER_IP
+from hearth.actions.users.auth.attempts import FREE_ATTEMPTS_PER_IP
 from hearth.config.sections import ClusterConfig
 from tests.support.harness import PASSWORD, Server, poll_until, wait_until
 

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from hearth.actions.users.auth.login import FREE_ATTEMPTS_PER_NAME
+from hearth.actions.users.auth.attempts import FREE_ATTEMPTS_PER_NAME
 from tests.integration.conftest import GuildEnv
 from tests.integration.storage.test_s3 import send
 from tests.integration.workers.test_workers import connections

@@ -23,8 +23,8 @@ from hearth.actions.bots.interactions.timeouts import add_pending
 from hearth.actions.messages.components import select_choices
 from hearth.actions.messages.dm_access import require_dm_access
 from hearth.actions.messages.files.attachments import prepare_attachments, store_files
-from hearth.actions.messages.messages import check_slow_mode
 from hearth.actions.messages.render import require_message
+from hearth.actions.messages.slow_mode import check_slow_mode
 from hearth.actions.messages.thread_activity import require_unlocked
 from hearth.actions.users.presence import get_presence
 from hearth.core.bots.commands.forms import LOCALES

@@ -17,16 +17,12 @@ from hearth.actions.bots.interactions.payloads import (
     is_blocked_by_cap,
     is_installed,
 )
-from hearth.actions.messages.messages import (
-    compose_edit,
-    compose_message,
-    remove_message,
-    send_edit,
-    send_message,
-    start_slow_mode,
-)
+from hearth.actions.messages.create import compose_message, send_message
+from hearth.actions.messages.delete import remove_message
+from hearth.actions.messages.edit import compose_edit, send_edit
 from hearth.actions.messages.polls.create import reject_ephemeral_poll
 from hearth.actions.messages.render import render_messages, require_message, try_decode_message
+from hearth.actions.messages.slow_mode import start_slow_mode
 from hearth.actions.webhooks.execute import ExecuteScope
 from hearth.actions.webhooks.scopes import WEBHOOK_PERMISSIONS, PathTokenScope
 from hearth.core.bots.interactions.message_metadata import (

@@ -5,7 +5,7 @@ import logging
 
 from msgspec.structs import replace
 
-from hearth.actions.messages.messages import post_change
+from hearth.actions.messages.edit import post_change
 from hearth.actions.messages.polls.create import schedule_poll_end
 from hearth.actions.messages.render import (
     get_referenced_message,

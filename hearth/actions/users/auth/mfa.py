@@ -7,12 +7,12 @@ from urllib.parse import quote
 
 from msgspec.structs import replace
 
-from hearth.actions.users.auth.login import (
-    begin_attempt,
+from hearth.actions.users.auth.attempts import begin_attempt
+from hearth.actions.users.auth.login import reauthenticate
+from hearth.actions.users.auth.mfa_codes import (
     consume_mfa_code,
     hash_backup_code,
     normalize_mfa_code,
-    reauthenticate,
 )
 from hearth.actions.users.auth.sessions import rotate_token
 from hearth.actions.users.users import render_own_user

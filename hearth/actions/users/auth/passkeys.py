@@ -9,12 +9,8 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from hearth.actions.users.auth import passkey_protocol, tickets
-from hearth.actions.users.auth.login import (
-    LoginAttempt,
-    begin_attempt,
-    complete_passwordless_login,
-    reauthenticate,
-)
+from hearth.actions.users.auth.attempts import LoginAttempt, begin_attempt
+from hearth.actions.users.auth.login import complete_passwordless_login, reauthenticate
 from hearth.actions.users.auth.login_methods import passkey_domain, require_other_login_method
 from hearth.actions.users.auth.passkey_protocol import (
     CHALLENGE_TTL_S,

@@ -10,19 +10,18 @@ from msgspec.structs import replace
 
 from hearth.actions.guilds.invites import validate_registration_invite
 from hearth.actions.messages.scheduled import hold_scheduled
-from hearth.actions.users.auth.login import (
-    begin_attempt,
-    consume_mfa_code,
-    hash_password,
+from hearth.actions.users.auth.attempts import begin_attempt
+from hearth.actions.users.auth.mfa_codes import consume_mfa_code
+from hearth.actions.users.auth.passkey_protocol import relying_party
+from hearth.actions.users.auth.passwords import hash_password, make_credential
+from hearth.actions.users.auth.revoked_sessions import revocation_rows
+from hearth.actions.users.auth.security_emails import notify_if_new_device, notify_password_changed
+from hearth.actions.users.auth.tokens import (
     issue_token,
-    make_credential,
     reenable_account,
     request_info,
     require_enabled,
 )
-from hearth.actions.users.auth.passkey_protocol import relying_party
-from hearth.actions.users.auth.revoked_sessions import revocation_rows
-from hearth.actions.users.auth.security_emails import notify_if_new_device, notify_password_changed
 from hearth.actions.users.email_addresses import confirmed_address, email_disabled_error
 from hearth.actions.users.email_queue import (
     acquire_email_quota,

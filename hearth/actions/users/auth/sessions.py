@@ -9,9 +9,10 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from hearth.actions.messages.scheduled import hold_scheduled
-from hearth.actions.users.auth.login import make_token, reauthenticate
+from hearth.actions.users.auth.login import reauthenticate
 from hearth.actions.users.auth.registration import links_created_by
 from hearth.actions.users.auth.revoked_sessions import revocation_rows
+from hearth.actions.users.auth.tokens import make_token
 from hearth.actions.users.last_seen import flush_last_seen
 from hearth.core.commits import Entity
 from hearth.core.errors import invalid_form

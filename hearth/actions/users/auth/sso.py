@@ -14,12 +14,8 @@ from unicodedata import normalize
 from msgspec import Struct, field
 
 from hearth.actions.users.auth import tickets
-from hearth.actions.users.auth.login import (
-    LoginAttempt,
-    begin_attempt,
-    complete_passwordless_login,
-    reauthenticate,
-)
+from hearth.actions.users.auth.attempts import LoginAttempt, begin_attempt
+from hearth.actions.users.auth.login import complete_passwordless_login, reauthenticate
 from hearth.actions.users.auth.login_methods import identity_object, require_other_login_method
 from hearth.actions.users.auth.registration import (
     complete_registration,

@@ -10,7 +10,7 @@ import msgspec
 import pytest
 
 from hearth.actions.operator.account_deletion import finish_deletions
-from hearth.actions.users.auth import login
+from hearth.actions.users.auth import login, passwords
 from hearth.actions.users.auth.revoked_sessions import REVOCATION_TTL_MS, prune_revocations
 from hearth.actions.users.auth.sessions import flush_token_uses, session_id_hash
 from hearth.core.errors import (
@@ -72,13 +72,13 @@ async def test_an_older_hash_is_accepted_and_replaced(app: AppHarness, later: st
     token = await register(app, "dan")
     me = int((await call_with_token(app, token, "get_my_user"))["id"])
     # Older versions hashed the password exactly as typed.
-    old = Credential(user_id=me, password_hash=login._hasher.hash(FORMS[1]))
+    old = Credential(user_id=me, password_hash=passwords._hasher.hash(FORMS[1]))
     await app.leader.write([old])
     await enable_totp(app, token, later)
     shown = await log_in(app, "dan", later)
     new = await app.leader.metadata.credential(me)
     assert new is not None
-    assert login._hasher.verify(new.password_hash, FORMS[0])
+    assert passwords._hasher.verify(new.password_hash, FORMS[0])
     # The two-factor ticket belongs to the new hash.
     app.clock.seconds += PERIOD_S
     body = {"ticket": shown["ticket"], "code": totp_code(app)}
@@ -90,9 +90,9 @@ async def test_a_ticket_does_not_outlive_the_password_that_it_proves(
 ) -> None:
     token = await register(app, "dan")
     me = int((await call_with_token(app, token, "get_my_user"))["id"])
-    await app.leader.write([Credential(user_id=me, password_hash=login._hasher.hash(FORMS[1]))])
+    await app.leader.write([Credential(user_id=me, password_hash=passwords._hasher.hash(FORMS[1]))])
     await enable_totp(app, token, FORMS[0])
-    await app.leader.write([Credential(user_id=me, password_hash=login._hasher.hash(FORMS[1]))])
+    await app.leader.write([Credential(user_id=me, password_hash=passwords._hasher.hash(FORMS[1]))])
     hash_password = login.hash_password
 
     async def slowly(password: str) -> str:
@@ -157,16 +157,16 @@ async def test_logins_are_rejected_when_too_many_wait_for_hashing(
     app: AppHarness, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     await register(app, "dan")
-    verify, all_are_here = login._verify, threading.Event()
+    verify, all_are_here = passwords._verify, threading.Event()
 
     def late(password_hash: str, password: str) -> bool:
         assert all_are_here.wait(60)
         return verify(password_hash, password)
 
-    monkeypatch.setattr(login, "_verify", late)
+    monkeypatch.setattr(passwords, "_verify", late)
     asked = [
         asyncio.ensure_future(log_in(app, f"n{i}", "wrong"))
-        for i in range(login.MAX_PENDING_HASHES + 5)
+        for i in range(passwords.MAX_PENDING_HASHES + 5)
     ]
     for each in itertools.islice(asyncio.as_completed(asked), 5):
         with pytest.raises(ApiError):
@@ -175,7 +175,7 @@ async def test_logins_are_rejected_when_too_many_wait_for_hashing(
     done = await asyncio.gather(*asked, return_exceptions=True)
     errors = [each.error for each in done if isinstance(each, ApiError)]
     assert errors.count(RATE_LIMITED) == 5
-    assert errors.count(INVALID_FORM) == login.MAX_PENDING_HASHES
+    assert errors.count(INVALID_FORM) == passwords.MAX_PENDING_HASHES
 
 
 async def test_a_suspended_account_cannot_log_in(app: AppHarness) -> None:

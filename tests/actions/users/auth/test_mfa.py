@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from hearth.actions.users.auth import login
+from hearth.actions.users.auth import attempts, login
 from hearth.core.errors import (
     INVALID_FORM,
     INVALID_MFA_CODE,
@@ -113,7 +113,7 @@ async def test_wrong_codes_increase_the_wait(app: AppHarness) -> None:
     await enable_totp(app, await register(app, "dan"))
     ticket = (await log_in(app, "dan"))["ticket"]
     body = {"ticket": ticket, "code": "000000"}
-    for _ in range(login.FREE_ATTEMPTS_PER_NAME):
+    for _ in range(attempts.FREE_ATTEMPTS_PER_NAME):
         await expect_error(app, INVALID_MFA_CODE, None, "login_with_totp", body)
     await expect_error(app, RATE_LIMITED, None, "login_with_totp", body)
 

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from hearth.actions.users.auth import login, passkeys
-from hearth.actions.users.auth.login import FREE_ATTEMPTS_PER_IP
+from hearth.actions.users.auth.attempts import FREE_ATTEMPTS_PER_IP
 from hearth.actions.users.auth.passkey_protocol import CHALLENGE_TTL_S, relying_party
 from hearth.actions.users.auth.tickets import PROOF_TTL_S
 from hearth.core.errors import (

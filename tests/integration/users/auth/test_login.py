@@ -7,7 +7,7 @@ import pytest
 from argon2 import PasswordHasher
 from argon2.exceptions import VerifyMismatchError
 
-from hearth.actions.users.auth import login
+from hearth.actions.users.auth import passwords
 from tests.integration.conftest import GuildEnv
 from tests.support.harness import PASSWORD, AdminError, ApiResponse, Gateway
 
@@ -128,6 +128,6 @@ async def test_the_operator_can_create_another_token(guild_env: GuildEnv) -> Non
 
 def test_logins_with_unknown_names_take_the_same_time() -> None:
     hasher = PasswordHasher()
-    assert not hasher.check_needs_rehash(login._DUMMY_HASH)
+    assert not hasher.check_needs_rehash(passwords._DUMMY_HASH)
     with pytest.raises(VerifyMismatchError):
-        hasher.verify(login._DUMMY_HASH, "password")
+        hasher.verify(passwords._DUMMY_HASH, "password")

@@ -1,0 +1,92 @@
+"""Deleting messages."""
+
+import asyncio
+
+from hearth.actions.messages.edit import post_change
+from hearth.actions.messages.files.attachments import (
+    delete_files,
+)
+from hearth.actions.messages.render import (
+    require_message,
+)
+from hearth.actions.messages.undo import begin_deletion, erase_undo_copies, retain_for_undo
+from hearth.core.errors import (
+    SYSTEM_MESSAGE,
+    UNKNOWN_MESSAGE,
+    ApiError,
+)
+from hearth.core.guilds.audit_log import AuditAction
+from hearth.core.messages.events import (
+    MessageDelete,
+    MessageDeleteBulk,
+)
+from hearth.core.messages.log import EntryKind, EntryNotFoundError, LogEntry
+from hearth.core.messages.models import (
+    UNDELETABLE_TYPES,
+    Message,
+)
+from hearth.core.operations import operation
+from hearth.core.permissions import P
+from hearth.core.rate_limits import Rate
+from hearth.runtime.rollback import best_effort
+from hearth.runtime.scopes import AuditDraft, ChannelScope, GuildScope, MessageScope
+
+
+@operation(
+    "DELETE",
+    "/channels/{channel_id}/messages/{message_id}",
+    rate=Rate(5, per=1),
+)
+async def delete_message(scope: MessageScope, message_id: int) -> None:
+    """Delete your own message, or any message with MANAGE_MESSAGES.
+
+    Other users' messages are retained for undo. Deleting your own also erases any retained copy.
+    """
+    deleted = scope.runtime.log.get(scope.channel.id, message_id) is None
+    if deleted and await erase_undo_copies(scope, message_id) and scope.member is None:
+        return  # The operator learns of the success. For authors, the message was gone already.
+    message = require_message(scope, message_id)
+    if message.type in UNDELETABLE_TYPES:
+        raise ApiError(SYSTEM_MESSAGE)
+    is_author = message.author_id == scope.caller.user_id
+    if not is_author:
+        scope.require(P.MANAGE_MESSAGES)
+    action_of = begin_deletion(scope, AuditAction.MESSAGE_DELETE, message.author_id)
+    async with retain_for_undo(scope, [message], action_of) as to_delete:
+        if not to_delete:
+            raise ApiError(UNKNOWN_MESSAGE)
+        await remove_message(scope, to_delete[0])
+    if is_author and scope.snapshot.guild is not None:
+        # A crash can leave a copy of a message that is still there.
+        scope.runtime.tasks.start(erase_undo_copies(scope, message_id), name="erase-copies")
+    if not is_author and scope.snapshot.guild is not None:
+        options = {"channel_id": str(scope.channel.id), "count": "1"}
+        with best_effort("audit entry"):
+            await scope.write_audit(
+                AuditDraft(AuditAction.MESSAGE_DELETE, message.author_id, options=options)
+            )
+
+
+async def remove_message(scope: ChannelScope, message: Message) -> None:
+    """Delete a message and its attachments, and publish MESSAGE_DELETE."""
+    entry = LogEntry(EntryKind.DELETE, message.channel_id, message.id, None)
+    await post_change(scope, entry, MessageDelete(message.channel_id, message.id))
+    with best_effort("file cleanup"):
+        await delete_files(scope.runtime, message.attachments)
+
+
+async def delete_messages(scope: GuildScope, channel_id: int, message_ids: list[int]) -> list[int]:
+    """Delete a batch of messages with a single event. Return the IDs that existed."""
+    runtime = scope.runtime
+    posted = [
+        runtime.append(scope.aggregate, LogEntry(EntryKind.DELETE, channel_id, message_id))
+        for message_id in message_ids
+    ]
+    outcomes = await asyncio.gather(*posted, return_exceptions=True)
+    deleted = [i for i, outcome in zip(message_ids, outcomes, strict=True) if outcome is None]
+    if deleted:
+        runtime.publish(scope.aggregate, events=[MessageDeleteBulk(channel_id, tuple(deleted))])
+    for outcome in outcomes:
+        if outcome is not None and not isinstance(outcome, EntryNotFoundError):
+            raise outcome
+    return deleted

@@ -1,0 +1,41 @@
+"""Reading a channel's message history."""
+
+from hearth.actions.messages.render import decode_messages, fetch_message, render_messages
+from hearth.core.messages.models import MessageObject, MessagesQuery
+from hearth.core.operations import operation
+from hearth.core.permissions import P
+from hearth.core.rate_limits import Rate
+from hearth.runtime.scopes import MessageScope
+
+
+@operation("GET", "/channels/{channel_id}/messages", rate=Rate(50, per=5), anywhere=True)
+async def list_messages(scope: MessageScope, query: MessagesQuery) -> list[MessageObject]:
+    """List a channel's messages, newest first. Empty without READ_MESSAGE_HISTORY."""
+    if not scope.has_permission(P.READ_MESSAGE_HISTORY):
+        return []
+    log, channel_id, limit = scope.runtime.log, scope.channel.id, query.limit
+    if query.around is not None:
+        # As on Discord: half of `limit` on both sides, and the message itself. 100 gives 101.
+        half = limit // 2
+        newer = await log.page(channel_id, half, after=query.around) if half else []
+        anchor = await log.fetch([(channel_id, query.around)])
+        older = await log.page(channel_id, half, before=query.around) if half else []
+        records = [*newer, *anchor, *older]
+    else:
+        # Only one of the two counts, and `after` wins, as in the list of a user's guilds.
+        before = query.before if query.after is None else None
+        records = await log.page(channel_id, limit, before=before, after=query.after)
+    messages = decode_messages(records)
+    newest = query.around is None and query.before is None and query.after is None
+    return await render_messages(scope, messages, cold=not newest)
+
+
+@operation(
+    "GET",
+    "/channels/{channel_id}/messages/{message_id}",
+    needs=P.READ_MESSAGE_HISTORY,
+    anywhere=True,
+)
+async def get_message(scope: MessageScope, message_id: int) -> MessageObject:
+    """Return a message."""
+    return (await render_messages(scope, [await fetch_message(scope, message_id)]))[0]

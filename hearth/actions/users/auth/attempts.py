@@ -1,0 +1,55 @@
+"""Brute-force protection for passwords, codes, passkeys and SSO."""
+
+from hearth.actions.users.auth.tokens import hash_ip_address, request_info
+from hearth.core.counters import CounterKey
+from hearth.core.errors import rate_limited
+from hearth.runtime.scopes import Scope
+
+FREE_ATTEMPTS_PER_IP, FREE_ATTEMPTS_PER_NAME = 10, 5
+"""Failed attempts allowed before backoff starts."""
+
+
+class LoginAttempt:
+    """An authentication attempt. It counts as a failure until `succeed` is called.
+
+    Failures are counted per IP address and per name. Addresses that the account has used before get
+    a separate count, so an attacker cannot lock the user out.
+    """
+
+    def __init__(self, scope: Scope, name: str, is_known_ip: bool) -> None:
+        runtime = scope.runtime
+        address = request_info(scope, "address")
+        self._failures = runtime.counters.failures
+        self._keys: list[tuple[CounterKey, int]] = [
+            (("name", name, address if is_known_ip else None), FREE_ATTEMPTS_PER_NAME)
+        ]
+        if address:
+            self._keys.append((("address", address), FREE_ATTEMPTS_PER_IP))
+        now = runtime.clock.now()
+        wait = max(self._failures.retry_after(key, now) for key, _ in self._keys)
+        if wait > 0:
+            raise rate_limited(round(wait, 3))
+        for key, free_attempts in self._keys:
+            self._failures.record_attempt(
+                key, max(1, int(free_attempts * runtime.settings.scale)), now
+            )
+
+    def succeed(self) -> None:
+        """Forget the failures of the name, but not earlier ones of the address. Otherwise,
+        attackers could reset the count of their address by logging in to their own accounts.
+        """
+        (name, _), *address = self._keys
+        self._failures.reset(name)
+        for key, _ in address:
+            self._failures.refund(key)
+
+
+async def begin_attempt(scope: Scope, name: str, user_id: int | None) -> LoginAttempt:
+    """Start an attempt for `name`. Raise 429 after too many failures."""
+    runtime = scope.runtime
+    is_known_ip = False
+    if user_id is not None:
+        address = hash_ip_address(runtime, request_info(scope, "address"))
+        tokens = await runtime.metadata.user_tokens(user_id) if address is not None else []
+        is_known_ip = any(token.address == address for token in tokens)
+    return LoginAttempt(scope, name, is_known_ip)

@@ -1,0 +1,100 @@
+"""Password hashing with Argon2id.
+
+A hash takes tens of milliseconds and 64 MiB, so hashing runs in a small thread pool. When its queue
+is full, these functions raise 429.
+"""
+
+import asyncio
+import base64
+import secrets
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from typing import TypeVar
+from unicodedata import normalize
+
+from argon2 import PasswordHasher
+from argon2.exceptions import InvalidHashError, VerificationError
+
+from hearth.core.errors import (
+    rate_limited,
+)
+from hearth.core.users.auth.models import (
+    normalize_password,
+)
+from hearth.core.users.models import Credential
+
+T = TypeVar("T")
+
+MAX_PENDING_HASHES = 64
+
+_hasher = PasswordHasher()
+"""The library's default parameters are the low-memory profile of RFC 9106."""
+
+_hash_executor = ThreadPoolExecutor(max_workers=2, thread_name_prefix="argon2")
+
+
+def _random_base64(count: int) -> str:
+    """Return random bytes as unpadded Base64, as in a PHC string."""
+    return base64.b64encode(secrets.token_bytes(count)).decode().rstrip("=")
+
+
+_DUMMY_HASH = (
+    f"$argon2id$v=19$m={_hasher.memory_cost},t={_hasher.time_cost},p={_hasher.parallelism}"
+    f"${_random_base64(_hasher.salt_len)}${_random_base64(_hasher.hash_len)}"
+)
+"""A well-formed hash that matches no password."""
+
+
+async def make_credential(user_id: int, password: str) -> Credential:
+    """Return the credential row for a new password."""
+    return Credential(user_id=user_id, password_hash=await hash_password(password))
+
+
+async def hash_password(password: str) -> str:
+    """Return a password's hash as a PHC string."""
+    return await _run_hasher(lambda: _hasher.hash(normalize_password(password)))
+
+
+async def verify_password(password: str, password_hash: str) -> bool:
+    """Return whether a password matches a hash."""
+    return await _match_password(password, password_hash) is not None
+
+
+async def match_credential(password: str, credential: Credential | None) -> str | None:
+    """Return the Unicode form of `password` that matches a credential, or None.
+
+    Without a stored hash this checks a dummy, so that timing does not reveal which accounts exist.
+    """
+    stored = "" if credential is None else credential.password_hash
+    return await _match_password(password, stored or _DUMMY_HASH)
+
+
+async def _match_password(password: str, password_hash: str) -> str | None:
+    """Try each Unicode form, because older versions hashed passwords without normalizing them."""
+    forms = dict.fromkeys((normalize_password(password), password, normalize("NFD", password)))
+    return await _run_hasher(
+        lambda: next((form for form in forms if _verify(password_hash, form)), None)
+    )
+
+
+def _verify(password_hash: str, password: str) -> bool:
+    try:
+        return _hasher.verify(password_hash, password)
+    except (VerificationError, InvalidHashError):
+        return False
+
+
+class _HashQueue:
+    """Counts the hashes that are queued or running."""
+
+    pending = 0
+
+
+async def _run_hasher(work: Callable[[], T]) -> T:
+    if _HashQueue.pending >= MAX_PENDING_HASHES:
+        raise rate_limited(1.0)
+    _HashQueue.pending += 1
+    try:
+        return await asyncio.get_running_loop().run_in_executor(_hash_executor, work)
+    finally:
+        _HashQueue.pending -= 1

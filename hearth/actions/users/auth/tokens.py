@@ -1,0 +1,74 @@
+"""Issuing session tokens to enabled accounts."""
+
+import base64
+import hashlib
+import secrets
+
+from msgspec.structs import replace
+
+from hearth.core.encryption import keyed_hash
+from hearth.core.errors import ACCOUNT_DISABLED, ApiError
+from hearth.core.users.auth.models import ACTIVE, DISABLED
+from hearth.core.users.models import Token, User
+from hearth.core.users.user_agents import identify_client
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import Scope
+
+
+async def issue_token(runtime: Runtime, user: User, scope: Scope | None = None) -> str:
+    """Create and store a token, unless the account is disabled."""
+    await require_enabled(runtime, user.id)
+    text, row = make_token(runtime, user.id, scope)
+    await runtime.save([row])
+    return text
+
+
+def make_token(runtime: Runtime, user_id: int, scope: Scope | None = None) -> tuple[str, Token]:
+    """Return a new token and its row, which holds only a hash and details about the client.
+
+    Client libraries parse the format: user ID, timestamp and 256 random bits.
+    """
+    owner = base64.urlsafe_b64encode(str(user_id).encode()).rstrip(b"=").decode()
+    time = base64.urlsafe_b64encode(int(runtime.clock.wall()).to_bytes(5, "big")).rstrip(b"=")
+    text = f"{owner}.{time.decode()}.{secrets.token_urlsafe(32)}"
+    os = platform = address = None
+    if scope is not None:
+        os, platform = identify_client(
+            request_info(scope, "agent"), request_info(scope, "properties")
+        )
+        address = hash_ip_address(runtime, request_info(scope, "address"))
+    digest = hashlib.sha256(text.encode()).digest()
+    row = Token(
+        hash=digest,
+        user_id=user_id,
+        created_at_ms=runtime.wall_ms(),
+        os=os,
+        platform=platform,
+        address=address,
+    )
+    return text, row
+
+
+async def require_enabled(runtime: Runtime, user_id: int, *, undelete: bool = False) -> None:
+    """Reject a disabled account. `undelete` allows one that the user disabled themselves."""
+    account = await runtime.metadata.account(user_id)
+    state = ACTIVE if account is None else account.disabled
+    if state != ACTIVE and not (state == DISABLED and undelete):
+        raise ApiError(ACCOUNT_DISABLED)
+
+
+async def reenable_account(runtime: Runtime, user_id: int) -> None:
+    """Enable an account that the user disabled themselves."""
+    account = await runtime.metadata.account(user_id)
+    if account is not None and account.disabled == DISABLED:
+        await runtime.save([replace(account, disabled=ACTIVE)])
+
+
+def request_info(scope: Scope, name: str) -> str:
+    """Return the request's `address`, `agent` or `properties`, or an empty string."""
+    return str(scope.params.get(name, ""))
+
+
+def hash_ip_address(runtime: Runtime, address: str) -> bytes | None:
+    """Return a keyed hash that recognizes an IP address without storing it."""
+    return keyed_hash(runtime.settings.key, "address", address.encode())[:16] if address else None
