@@ -99,7 +99,7 @@ bench: $(DEV)
 
 tables: $(DEV)
 	@for page in api errors events compatibility; do \
-		PYTHONPATH=. $(BIN)/python tests/unit/test_docs_$$page.py || exit 1; done
+		PYTHONPATH=. $(BIN)/python tests/unit/docs/test_$$page.py || exit 1; done
 	@$(BIN)/python -m hearth.config >config.example.toml
 	@$(BIN)/python -m hearth.config page >docs/configure.md
 	@$(BIN)/python -m tests.compatibility.inventory

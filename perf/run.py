@@ -12,108 +12,51 @@ from __future__ import annotations
 import argparse
 import datetime
 import sys
+from importlib import import_module
 from pathlib import Path
 
 # A script starts with its own directory on the path, but `perf` and `tests` are one level up.
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
-from perf.scenarios.client import bundle_size, cold_load, command_picker, scrolling
-from perf.scenarios.cluster import (
-    browser_failover,
-    jobs,
-    many_guilds,
-    soak,
-    standbys,
-    worker_failover,
-)
-from perf.scenarios.cluster import failover as cluster_failover
-from perf.scenarios.gateway import connections, large_guilds
-from perf.scenarios.messages import delivery as message_delivery
-from perf.scenarios.messages import files, interactions, threads, webhooks
-from perf.scenarios.moderation import automod, members, raids
-from perf.scenarios.notifications import delivery, push
-from perf.scenarios.server import (
-    certificates,
-    console,
-    executable,
-    imports,
-    oversized_requests,
-    startup,
-    upgrade_snapshot,
-    year_of_data,
-)
-from perf.scenarios.voice import capacity, failover, forwarding, processes, recovery
 from perf.support import harness, seed, year_dataset
 from perf.support.harness import BenchmarkError, progress
 from perf.support.registry import SCENARIOS, Scale
+from tests.support.paths import ROOT
 
-MODULES = (
-    processes,
-    threads,
-    recovery,
-    forwarding,
-    cluster_failover,
-    cold_load,
-    connections,
-    members,
-    console,
-    automod,
-    failover,
-    jobs,
-    bundle_size,
-    files,
-    message_delivery,
-    delivery,
-    oversized_requests,
-    browser_failover,
-    executable,
-    large_guilds,
-    command_picker,
-    soak,
-    push,
-    capacity,
-    scrolling,
-    upgrade_snapshot,
-    standbys,
-    startup,
-    certificates,
-    imports,
-    interactions,
-    raids,
-    worker_failover,
-    many_guilds,
-    year_of_data,
-    webhooks,
-)
-"""Importing these modules registers their scenarios."""
+
+def load_scenarios() -> None:
+    """Import every module in perf/scenarios/, which registers its scenarios."""
+    for path in sorted(ROOT.glob("perf/scenarios/**/*.py")):
+        import_module(".".join(path.relative_to(ROOT).with_suffix("").parts))
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("rows", nargs="*", metavar="ROW")
+    parser.add_argument("scenarios", nargs="*", metavar="SCENARIO")
     parser.add_argument("--quick", action="store_true", help="small and short; records nothing")
     parser.add_argument("--year", action="store_true", help="on top of a year's data")
     parser.add_argument("--rounds", type=int, default=0)
     parser.add_argument("--list", action="store_true")
     parser.add_argument("--note", nargs=2, metavar=("KEY", "TEXT"))
-    given = parser.parse_args()
-    if given.list:
+    args = parser.parse_args()
+    load_scenarios()
+    if args.list:
         print("\n".join(SCENARIOS))
         return 0
-    if given.note:
-        harness.annotate(*given.note)
+    if args.note:
+        harness.annotate(*args.note)
         harness.render()
         return 0
-    unknown = [name for name in given.rows if name not in SCENARIOS]
+    unknown = [name for name in args.scenarios if name not in SCENARIOS]
     if unknown:
-        parser.error(f"no row {', '.join(unknown)}; there are {', '.join(SCENARIOS)}")
-    scale = Scale(given.quick, given.rounds or (1 if given.quick else 5))
-    if given.year:
-        seed.under = year_dataset.load_or_create(given.quick).data
-    apart = "year." if given.year else ""
-    option = " --year" if given.year else ""
+        parser.error(f"unknown scenario {', '.join(unknown)}; choose from {', '.join(SCENARIOS)}")
+    scale = Scale(args.quick, args.rounds or (1 if args.quick else 5))
+    if args.year:
+        seed.under = year_dataset.load_or_create(args.quick).data
+    prefix = "year." if args.year else ""
+    option = " --year" if args.year else ""
     failed = 0
-    for name in given.rows or SCENARIOS:
+    for name in args.scenarios or SCENARIOS:
         progress(name)
         try:
             results = SCENARIOS[name](scale)
@@ -124,9 +67,9 @@ def main() -> int:
         for figure in results:
             mark = {True: "met", False: "missed", None: ""}[figure.met]
             print(f"{figure.key}: {figure.result}  goal {figure.goal}  {mark}", flush=True)
-            if not given.quick:
+            if not args.quick:
                 harness.record(
-                    figure.key if figure.key.startswith("year.") else apart + figure.key,
+                    figure.key if figure.key.startswith("year.") else prefix + figure.key,
                     result=figure.result,
                     goal=figure.goal,
                     met=figure.met,

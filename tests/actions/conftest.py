@@ -59,7 +59,7 @@ def _is_redundant(item: pytest.Item) -> bool:
         if isinstance(item, pytest.Function) and hasattr(item, "callspec")
         else {}
     )
-    return params.get("engine") == "postgres" and params.get("house") == 2
+    return params.get("engine") == "postgres" and params.get("app") == 2
 
 
 @pytest.fixture(autouse=True)
@@ -69,7 +69,7 @@ def engine(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> N
         monkeypatch.setattr(SharedStores, "directory", asyncio.run(shared_store()))
 
 
-@pytest.fixture(params=[1, 2], ids=["one world", "two worlds"])
+@pytest.fixture(params=[1, 2], ids=["leader", "follower"])
 async def app(request: pytest.FixtureRequest) -> AsyncIterator[AppHarness]:
     """Return a guild whose calls enter at its owner process, or at another process."""
     made = await AppHarness.build(request.param)

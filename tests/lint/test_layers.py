@@ -1,9 +1,11 @@
-"""Import directions between layers, and rules for pure files."""
+"""Imports follow the layers, form no cycles, and keep I/O out of pure modules."""
 
 import ast
 import subprocess
 import sys
-import tokenize
+from collections.abc import Iterator, Mapping
+from functools import cache
+from graphlib import CycleError, TopologicalSorter
 from importlib.util import find_spec
 
 import pytest
@@ -11,36 +13,30 @@ import pytest
 from tests.support.paths import ROOT
 
 HEARTH = ROOT / "hearth"
-FILES = {
-    file.relative_to(HEARTH).as_posix(): file
-    for file in sorted(HEARTH.rglob("*.py"))
-    if "node_modules" not in file.parts
-}
 
-# Modules of Hearth that each layer can import besides itself and edge. The layer core cannot import
-# edge either.
-FLOORS = {
+LAYERS: dict[str, set[str]] = {
     "core": set(),
-    "edge": set(),
-    "world": {"core"},
-    "actions": {"core", "world"},
+    "util": set(),
+    "config": set(),
+    "runtime": {"core"},
+    "actions": {"core", "runtime"},
     "store": {"core"},
     "sfu": {"core"},
-    "net": {"core", "world", "actions"},
-    "server": {"core", "world", "actions", "store", "sfu", "net", "config"},
-    "commands": {"core", "world", "actions", "store", "sfu", "net", "config", "server"},
-    "cli": {"core", "world", "actions", "store", "sfu", "net", "config", "server", "commands"},
-    "config": set(),
+    "net": {"core", "runtime", "actions"},
+    "server": {"core", "runtime", "actions", "store", "sfu", "net", "config"},
+    "commands": {"core", "runtime", "actions", "store", "sfu", "net", "config", "server"},
+    "cli": {"core", "runtime", "actions", "store", "sfu", "net", "config", "server", "commands"},
     "__init__": set(),
     "__main__": {"cli"},
 }
+"""The other layers that each layer may import. All but the pure modules may also import `util`."""
 
-# Subjects of actions/. Each may import only from those before it.
-SUBJECTS = ("messages", "voice", "threads", "guilds", "people", "webhooks", "community",
-            "bots", "oauth", "notifications", "moderation", "operator", "imports",
-            "console")  # fmt: skip
+SUBJECTS = (
+    "messages", "voice", "threads", "guilds", "users", "webhooks", "community", "bots", "oauth",
+    "notifications", "moderation", "operator", "imports", "console",
+)  # fmt: skip
+"""The packages of `actions/`. Each may import only those before it."""
 
-# Pure files outside core, which follow the rules of core.
 PURE = {
     "net/gateway/websocket/frames.py",
     "net/gateway/session.py",
@@ -51,120 +47,146 @@ PURE = {
     "net/gateway/protocol.py",
     "net/voice/protocol.py",
 }
+"""Modules outside `core/` that are pure too."""
 
-# Pure files get time and randomness as arguments, and do no I/O or logging.
-NOT_PURE = {
+IMPURE_STDLIB = {
     "asyncio", "http", "io", "logging", "multiprocessing", "os", "pathlib", "queue", "random",
     "secrets", "select", "selectors", "shutil", "signal", "socket", "sqlite3", "ssl", "subprocess",
     "tempfile", "threading", "time", "urllib", "uuid",
 }  # fmt: skip
+"""Pure modules take time and randomness as arguments, and do no I/O or logging."""
+
+PURE_LIBRARIES = ("idna.", "msgspec.", "re2.", "regex.", "urllib.parse.")
+
+Imports = list[tuple[int, str]]
+"""Line numbers and dotted names. `from a import b` counts as `a.b`."""
 
 
-# Pure functions of modules that are not pure as a whole.
-PURE_PARTS = {"urllib.parse", "re2", "regex", "idna"}
-
-
-def floor(path: str) -> str:
-    """Return the layer of a file: its top folder, or its own name at the top."""
-    return path.partition("/")[0].removesuffix(".py")
-
-
-def subject(path: str) -> str:
-    """Return the subject that a path in actions/ belongs to, or nothing."""
-    parts = path.split("/")
-    return parts[1] if parts[0] == "actions" and len(parts) > 1 and parts[1] in SUBJECTS else ""
-
-
-def follows(importer: str, imported: str) -> bool:
-    """Return whether one subject may import the other."""
-    if not importer or not imported:
-        return True
-    return SUBJECTS.index(imported) <= SUBJECTS.index(importer)
-
-
-def imports(source: str, path: str) -> list[tuple[int, str]]:
-    """Return the line and full name of every imported module, wherever the import is in
-    the file.
-    """
-    found: list[tuple[int, str]] = []
-    for node in ast.walk(ast.parse(source, path)):
+def find_imports(tree: ast.Module) -> Imports:
+    """Return all imports, including those in functions and `TYPE_CHECKING` blocks."""
+    imports: Imports = []
+    for node in ast.walk(tree):
         if isinstance(node, ast.Import):
-            found += [(node.lineno, alias.name) for alias in node.names]
+            imports += [(node.lineno, alias.name) for alias in node.names]
         elif isinstance(node, ast.ImportFrom):
-            if node.level:
-                found.append((node.lineno, "." * node.level))
-            elif node.module == "hearth":
-                found += [(node.lineno, f"hearth.{alias.name}") for alias in node.names]
-            else:
-                found.append((node.lineno, node.module or ""))
-    return found
+            package = "." * node.level + (node.module or "")
+            imports += [(node.lineno, f"{package}.{alias.name}") for alias in node.names]
+    return imports
 
 
-def faults(source: str, path: str) -> list[str]:
-    """Return every import that the layer of a file forbids."""
-    own = floor(path)
-    pure = own == "core" or path in PURE
-    may = FLOORS.get(own)
-    if may is None:
-        return [f"{path}: the plan of the house has no floor {own}"]
-    said: list[str] = []
-    for line, name in imports(source, path):
-        top, _, rest = name.partition(".")
-        if not top:
-            said.append(f"{path}:{line}: relative import")
-        elif top == "hearth":
-            other = rest.partition(".")[0]
-            allowed = may | {own, "__version__"} | (set() if pure else {"edge"})
-            if other not in allowed:
-                said.append(f"{path}:{line}: {own} imports {other}")
-            elif not follows(subject(path), subject(rest.replace(".", "/"))):
-                said.append(f"{path}:{line}: {subject(path)} imports {rest}")
-        elif (
-            pure
-            and name not in PURE_PARTS
-            and (top in NOT_PURE or (top not in sys.stdlib_module_names and top != "msgspec"))
-        ):
-            said.append(f"{path}:{line}: a pure file imports {name}")
-    return said
-
-
-def test_imports_follow_the_layers():
-    found = [each for path, file in FILES.items() for each in faults(file.read_text("utf-8"), path)]
-    assert not found, "\n".join(found)
-
-
-def circle(folder: str) -> list[str]:
-    """Return files of a folder that import each other in a circle, also for types only."""
-    names = {f"hearth.{path[:-3].replace('/', '.')}": path for path in FILES if folder in path}
-    left = {
-        path: {
-            names[name]
-            for _, name in imports(FILES[path].read_text(encoding="utf-8"), path)
-            if names.get(name, path) != path
-        }
-        for path in names.values()
+@cache
+def parse_sources() -> dict[str, ast.Module]:
+    """Return the syntax tree of every module, by its path below `hearth/`."""
+    return {
+        file.relative_to(HEARTH).as_posix(): ast.parse(file.read_bytes(), file)
+        for file in sorted(HEARTH.rglob("*.py"))
+        if "node_modules" not in file.parts
     }
-    while free := [path for path, needs in left.items() if not needs & left.keys()]:
-        for path in free:
-            del left[path]
-    return sorted(left)
 
 
-@pytest.mark.parametrize("folder", ["sfu/", "net/voice/"])
-def test_files_do_not_import_each_other_in_a_circle(folder: str):
-    assert circle(folder) == []
+@cache
+def source_imports() -> dict[str, Imports]:
+    return {path: find_imports(tree) for path, tree in parse_sources().items()}
 
 
-def has_docstring(path: str) -> bool:
-    with FILES[path].open(encoding="utf-8") as file:
-        tokens = tokenize.generate_tokens(file.readline)
-        first = next(token for token in tokens if token.type not in (tokenize.COMMENT, tokenize.NL))
-    return first.type == tokenize.STRING and bool(ast.get_docstring(ast.parse(first.string)))
+def subject_rank(parts: list[str]) -> int | None:
+    """Return the position in `SUBJECTS` of a path below `hearth/`, if it has one."""
+    match parts:
+        case ["actions", subject, *_] if subject in SUBJECTS:
+            return SUBJECTS.index(subject)
+        case _:
+            return None
 
 
-def test_each_file_opens_with_one_sentence():
-    bare = [path for path, file in FILES.items() if file.stat().st_size and not has_docstring(path)]
-    assert not bare, f"say in one sentence what these files do: {bare}"
+def find_violations(path: str, imports: Imports) -> Iterator[str]:
+    """Describe each import that the module's layer forbids."""
+    parts = path.removesuffix(".py").split("/")
+    layer, rank = parts[0], subject_rank(parts)
+    if layer not in LAYERS:
+        yield f"{path}: {layer} is not listed in LAYERS"
+        return
+    is_pure = layer == "core" or path in PURE
+    allowed = LAYERS[layer] | {layer, "__version__"} | (set() if is_pure else {"util"})
+    for line, name in imports:
+        package, *target = name.split(".")
+        if not package:
+            yield f"{path}:{line}: use an absolute import"
+        elif package in ("tests", "perf"):
+            yield f"{path}:{line}: {package} is not installed with Hearth"
+        elif package == "hearth":
+            if not target or target[0] not in allowed:
+                yield f"{path}:{line}: {layer} must not import {name}"
+            elif rank is not None and (subject_rank(target) or 0) > rank:
+                yield f"{path}:{line}: actions/{SUBJECTS[rank]} must not import {name}"
+        elif (
+            is_pure
+            and not f"{name}.".startswith(PURE_LIBRARIES)
+            and (package in IMPURE_STDLIB or package not in sys.stdlib_module_names)
+        ):
+            yield f"{path}:{line}: a pure module must not import {name}"
+
+
+def find_cycles(imports: Mapping[str, Imports]) -> Iterator[str]:
+    """Describe import cycles until the remaining imports have none."""
+    paths = {
+        f"hearth/{path}".removesuffix(".py").removesuffix("/__init__").replace("/", "."): path
+        for path in imports
+    }
+    graph: dict[str, list[str]] = {}
+    for path, names in imports.items():
+        targets = {paths.get(name) or paths.get(name.rpartition(".")[0]) for _, name in names}
+        graph[path] = sorted(target for target in targets if target and target != path)
+    while True:
+        try:
+            TopologicalSorter(graph).prepare()
+        except CycleError as error:
+            cycle = error.args[1][::-1]
+            graph[cycle[0]].remove(cycle[1])
+            yield " -> ".join(cycle)
+        else:
+            return
+
+
+def loaded_modules(*names: str) -> list[str]:
+    """Return the modules that a new interpreter has after importing `names`."""
+    code = f"import sys, {', '.join(names)}; print(*sys.modules)"
+    return subprocess.check_output([sys.executable, "-c", code], text=True).split()
+
+
+def test_imports_follow_the_layers() -> None:
+    violations = [text for item in source_imports().items() for text in find_violations(*item)]
+    assert not violations, "\n".join(violations)
+
+
+def test_there_are_no_import_cycles() -> None:
+    cycles = list(find_cycles(source_imports()))
+    assert not cycles, "\n".join(cycles)
+
+
+def test_listed_files_and_subjects_exist() -> None:
+    assert PURE - parse_sources().keys() == set()
+    assert {file.parent.name for file in HEARTH.glob("actions/*/*.py")} == set(SUBJECTS)
+
+
+def test_every_module_has_a_docstring() -> None:
+    sources = parse_sources().items()
+    assert [path for path, tree in sources if tree.body and not ast.get_docstring(tree)] == []
+
+
+@pytest.mark.parametrize(
+    "source",
+    [
+        "import hearth.core.a",
+        "from hearth.core import a",
+        "def f():\n    from hearth.core.a import A",
+        "if TYPE_CHECKING:\n    from hearth.core.a import A",
+    ],
+)
+def test_cycles_are_found(source: str) -> None:
+    imports: dict[str, Imports] = {"core/a.py": [(1, "hearth.core.b.B")], "core/b/__init__.py": []}
+    assert list(find_cycles(imports)) == []
+    imports["core/b/__init__.py"] = find_imports(ast.parse(source))
+    assert list(find_cycles(imports)) == ["core/a.py -> core/b/__init__.py -> core/a.py"]
 
 
 @pytest.mark.parametrize(
@@ -175,56 +197,46 @@ def test_each_file_opens_with_one_sentence():
         ("core/ids.py", "def f():\n    import asyncio"),
         ("core/ids.py", "import os.path"),
         ("core/ids.py", "import aiohttp"),
-        ("core/ids.py", "from hearth.util.clock import SystemClock as Clock"),
+        ("core/ids.py", "from hearth.util.clock import Clock"),
         ("core/ids.py", "from hearth import actions"),
         ("core/ids.py", "from . import wire"),
-        ("runtime/dispatch.py", "from hearth.store.memory import MessageLog"),
+        ("runtime/dispatch.py", "from hearth.store.messages import log"),
         ("runtime/dispatch.py", "import hearth.net.rest.app"),
-        ("tests/support/memory_stores.py", "from hearth.runtime.runtime import Runtime as World"),
-        ("net/rest/app.py", "from tests.support import memory_stores as memory"),
-        ("net/gateway/hub.py", "import hearth.sfu"),
-        ("net/gateway/websocket/frames.py", "import time"),
-        ("net/gateway/session.py", "from hearth.util.clock import SystemClock as Clock"),
-        ("util/tasks.py", "from hearth.core.ids import Ids"),
         ("runtime/dispatch.py", "import hearth.actions.messages.pins"),
-        ("actions/messages/pins.py", "from hearth.actions.guilds.audit import note"),
-        ("actions/voice/calls.py", "from hearth.actions.users import users"),
-        ("cellar/wine.py", ""),
+        ("runtime/dispatch.py", "import tests.support.paths"),
+        ("store/messages/log.py", "from hearth.runtime.runtime import Runtime"),
+        ("net/rest/app.py", "from hearth.store import messages"),
+        ("net/gateway/hub.py", "import hearth.sfu"),
+        ("net/gateway/session.py", "import time"),
+        ("net/gateway/session.py", "from hearth.util.clock import Clock"),
+        ("util/tasks.py", "from hearth.core import ids"),
+        ("actions/messages/pins.py", "from hearth.actions.guilds import audit_log"),
+        ("actions/messages/files/assets.py", "from hearth.actions import voice"),
+        ("actions/voice/calls.py", "from hearth.actions.users.auth import login"),
+        ("unlisted/module.py", ""),
     ],
 )
-def test_forbidden_imports_are_found(path: str, source: str):
-    assert len(faults(source, path)) == 1
+def test_forbidden_imports_are_found(path: str, source: str) -> None:
+    assert len(list(find_violations(path, find_imports(ast.parse(source))))) == 1
 
 
 @pytest.mark.parametrize(
     ("path", "source"),
     [
-        ("core/ids.py", "import msgspec\nimport re\nfrom hearth.core.wire import x"),
-        (
-            "runtime/dispatch.py",
-            "import asyncio\nfrom hearth.core import ids\nimport hearth.util.tasks",
-        ),
-        ("net/gateway/websocket/frames.py", "import struct\nfrom hearth.core.wire import x"),
-        ("net/gateway/hub.py", "import hearth.runtime.runtime\nimport time\nimport aiohttp"),
-        (
-            "server/bootstrap.py",
-            "import tests.support.memory_stores\nfrom hearth import __version__",
-        ),
+        ("core/ids.py", "import msgspec, re\nfrom urllib.parse import quote"),
+        ("runtime/dispatch.py", "import asyncio, hearth.util.tasks\nfrom hearth.core import ids"),
+        ("net/gateway/session.py", "import struct\nfrom hearth.core import ids"),
+        ("net/gateway/hub.py", "import aiohttp, hearth.runtime.runtime, time"),
+        ("server/run.py", "import hearth.store.messages\nfrom hearth import __version__"),
     ],
 )
-def test_allowed_imports_are_accepted(path: str, source: str):
-    assert faults(source, path) == []
-
-
-def test_listed_files_and_subjects_exist() -> None:
-    paths = [*PURE, *(f"actions/{name}/__init__.py" for name in SUBJECTS)]
-    assert [path for path in paths if not (HEARTH / path).exists()] == []
+def test_allowed_imports_are_accepted(path: str, source: str) -> None:
+    assert list(find_violations(path, find_imports(ast.parse(source)))) == []
 
 
 def test_short_commands_import_few_modules() -> None:
     """Commands that ask a running server must answer as fast as a shell prompt."""
-    code = "import sys, hearth.cli; print(*sys.modules)"
-    loaded = subprocess.check_output([sys.executable, "-c", code], text=True).split()
+    loaded = loaded_modules("hearth.cli")
     assert "hearth.commands.admin.client" in loaded
     heavy = {"aiohttp", "asyncio", "lmdb", "PIL", "hearth.server", "hearth.actions.all"}
     assert [name for name in heavy if find_spec(name) is None] == []
@@ -233,8 +245,7 @@ def test_short_commands_import_few_modules() -> None:
 
 def test_one_process_imports_nothing_of_a_cluster() -> None:
     """The default server must not pay for workers, nodes and storage servers."""
-    code = "import sys, hearth.cli, hearth.commands.workers, hearth.server.run; print(*sys.modules)"
-    loaded = subprocess.check_output([sys.executable, "-c", code], text=True).split()
+    loaded = loaded_modules("hearth.cli", "hearth.commands.workers", "hearth.server.run")
     assert "hearth.actions.all" in loaded
     drivers = "psycopg", "acsylla", "redis", "obstore", "pywebpush", "sqlite_utils"
     ours = (
@@ -250,4 +261,4 @@ def test_one_process_imports_nothing_of_a_cluster() -> None:
     )
     assert [name for name in ours if find_spec(name) is None] == []
     unused = *drivers, *ours
-    assert [each for each in loaded if each.startswith(unused)] == []
+    assert [name for name in loaded if name.startswith(unused)] == []

@@ -11,19 +11,26 @@ from tests.support import requirements
 TIERS = {"style": "make check", "fast": "make test", "slow": "make test-slow", "soak": "make soak"}
 """The command of each tier. CI runs all but the last."""
 
+FOLDER_SUBJECTS = (
+    "community", "console", "gateway", "guilds", "messages", "moderation", "notifications", "oauth",
+    "operator", "rest", "threads", "tls", "users", "webhooks", "workers",
+)  # fmt: skip
+"""Subjects that select just the folders with their name."""
+
 SUBJECTS = {
-    "api": r"operations|schemathesis|oauth|sign_in|interactions",
+    "api": r"/rest/|/gateway/|/auth/|operations|oauth|account_security|interactions",
     "backups": r"backup|restor|recovery|maintenance",
-    "bots": r"/conformance/",
+    "bots": r"/bots/|/conformance/",
     "browser": r"/e2e/|browser",
     "cluster": r"cluster|node|workers|/sim/",
-    "https": r"acme|prox|recipes|tls|test_setup",
+    "https": r"tls|acme|prox",
     "imports": r"import|export|claims",
     "packages": r"/packages/",
     "push": r"push|notifi",
-    "storage": r"/contract/|cassandra|postgres|bucket|test_move|test_addresses",
-    "upgrades": r"upgrade|rollback|new_version|going_back",
-    "voice": r"voice|/sfu/|test_turn|test_direct\.|rooms|firefox",
+    "storage": r"/storage/|/contract/|cassandra|postgres|bucket|test_s3",
+    "upgrades": r"upgrade|rollback|restore_safety",
+    "voice": r"voice|/sfu/|firefox",
+    **{name: f"/{name}/" for name in FOLDER_SUBJECTS},
 }
 """Patterns for test IDs. A test can have several subjects; one without any belongs to `other`."""
 
