@@ -101,7 +101,7 @@ tables: $(DEV)
 	@for page in api errors events compatibility; do \
 		PYTHONPATH=. $(BIN)/python tests/unit/docs/test_$$page.py || exit 1; done
 	@$(BIN)/python -m hearth.config >config.example.toml
-	@$(BIN)/python -m hearth.config page >docs/configure.md
+	@$(BIN)/python -m hearth.config page >docs/reference/configuration.md
 	@$(BIN)/python -m tests.compatibility.inventory
 
 docs: $(DOCS)

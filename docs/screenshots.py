@@ -31,7 +31,7 @@ async def save(page: Page, name: str, scheme: Literal["dark", "light"] = "dark")
     await page.emulate_media(color_scheme=scheme)
     await page.wait_for_timeout(SETTLE_MS)
     image = Image.open(BytesIO(await page.screenshot())).convert("RGB")
-    file = ROOT / "docs" / "pictures" / f"{name}-{image.width}-{scheme}.png"
+    file = ROOT / "docs" / "images" / f"{name}-{image.width}-{scheme}.png"
     image.quantize(256, Image.Quantize.MAXCOVERAGE, kmeans=1000).save(file, optimize=True)
 
 

@@ -1,4 +1,4 @@
-"""Prints `config.example.toml`, or with the argument `page` the page `docs/configure.md`."""
+"""Prints `config.example.toml`, or with `page` `docs/reference/configuration.md`."""
 
 import sys
 

@@ -1,10 +1,11 @@
-"""Writes `config.example.toml` and the tables of `docs/configure.md` from the settings."""
+"""Writes `config.example.toml` and `docs/reference/configuration.md` from the settings."""
 
 import ast
 import inspect
 import re
 import textwrap
 from itertools import pairwise
+from posixpath import normpath
 from typing import cast
 
 import msgspec
@@ -37,7 +38,7 @@ its default. Hearth reads this file once, at the start: restart it after a chang
 Settings come from five places. Later ones win:
 
 1. the defaults, and the choice of the [setup page](#setup)
-2. the [console](console.md#settings), which changes the most common settings while Hearth runs
+2. the [console](../operate/console.md#settings), for common settings at runtime
 3. the file named by `--config`
 4. environment variables: `HEARTH_SECTION_KEY`, for example `HEARTH_HTTP_LISTEN`
 5. the options `--data` and `--listen`
@@ -90,7 +91,7 @@ def render_example() -> str:
 
 
 def render_reference() -> str:
-    """Return `docs/configure.md`: every key with its explanation, values and default."""
+    """Return the reference page: every key with its explanation, values and default."""
     parts = [_INTRODUCTION]
     anchors = {section: section.replace(".", "").lower() for section in _ALL_SECTIONS}
     parts += [
@@ -127,7 +128,8 @@ def _describe_section(section: str) -> list[str]:
 
 def _format_comment(text: str) -> list[str]:
     """Return a text as TOML comments. Links become the names of their pages."""
-    return [f"# {line}" for line in textwrap.wrap(_LINK.sub(r"\1 (docs/\2)", text), 96)]
+    plain = _LINK.sub(lambda link: f"{link[1]} ({normpath(f'docs/reference/{link[2]}')})", text)
+    return [f"# {line}" for line in textwrap.wrap(plain, 96, break_on_hyphens=False)]
 
 
 def _wrap(text: str) -> str:

@@ -1,7 +1,8 @@
 """All settings: one Struct for each section of the settings file.
 
-The docstring of a setting is printed in `config.example.toml` and `docs/configure.md`, so it tells
-an operator what the setting does and why. `make tables` writes both files.
+The docstring of a setting is printed in `config.example.toml` and
+`docs/reference/configuration.md`, so it tells an operator what the setting does and why. `make
+tables` writes both files.
 """
 
 from pathlib import Path
@@ -142,7 +143,7 @@ class HttpConfig(Struct, frozen=True, kw_only=True):
 
 
 class TlsConfig(Struct, frozen=True, kw_only=True):
-    """[HTTPS](https.md) without a proxy. Set `names`, or `certificate` and `key`.
+    """[HTTPS](../install/https.md) without a proxy. Set `names`, or `certificate` and `key`.
 
     Every TCP address of `listen` then uses TLS 1.2 or later. A new certificate is used from the
     next connection on. If it cannot be used, the log says why and the old certificate stays. From
@@ -161,8 +162,8 @@ class TlsConfig(Struct, frozen=True, kw_only=True):
     issuer: Literal["auto", "acme", "own"] = "auto"
     """The source of the certificate for `names`. `acme` is the authority of `acme_directory`, and
     using it accepts its terms of service. `own` is an authority of this server for
-    [home networks](https.md#a-home-network). `auto` means `own` if all names are private, and
-    otherwise `acme`."""
+    [home networks](../install/https.md#a-home-network). `auto` means `own` if all names are
+    private, and otherwise `acme`."""
 
     acme_directory: AcmeDirectoryUrl = LETS_ENCRYPT
     """The directory of an authority that speaks ACME. The default is Let's Encrypt."""
@@ -199,7 +200,7 @@ class TlsConfig(Struct, frozen=True, kw_only=True):
 
 
 class SetupConfig(Struct, frozen=True, kw_only=True):
-    """The [setup page](install.md#the-first-start) of a new server.
+    """The [setup page](../install/index.md#the-first-start) of a new server.
 
     Hearth offers the page if the data directory is new, and no setting says how people reach the
     server. The page stores its choice in `tls/setup.toml` of the data directory. Your own settings
@@ -225,7 +226,7 @@ class SetupConfig(Struct, frozen=True, kw_only=True):
 
 
 class MetricsConfig(Struct, frozen=True, kw_only=True):
-    """Access to the [metrics](operate.md#metrics) at `/metrics`."""
+    """Access to the [metrics](../operate/index.md#metrics) at `/metrics`."""
 
     token: Secret | None = None
     """A client that sends `Authorization: Bearer TOKEN` can read `/metrics` from anywhere. If it is
@@ -291,18 +292,19 @@ class StorageConfig(Struct, frozen=True, kw_only=True):
 
     metadata: PostgresUrl | None = None
     """The PostgreSQL database (version 15 or later) for accounts, communities, roles and settings.
-    Without it, they are in a file of the data directory. See [Use PostgreSQL](operate.md) before
-    you change this on a server with data."""
+    Without it, they are in a file of the data directory. See [Use PostgreSQL](../operate/index.md)
+    before you change this on a server with data."""
 
     messages: CassandraUrl | None = None
     """The keyspace of a Cassandra cluster (version 5 or later) that keeps all messages. The data
     directory then has a copy of them. Without this setting, they are in the data directory alone.
-    See [Use Cassandra](operate.md#use-cassandra) before you change this on a server with data."""
+    See [Use Cassandra](../operate/index.md#use-cassandra) before you change this on a server with
+    data."""
 
     counters: ValkeyUrl | None = None
     """The servers of Valkey or Redis (version 7 or later) that keep failed log-ins, upload quotas
     and similar counters. Without them, a restart or a takeover resets these counters. See
-    [Use Valkey](operate.md#use-valkey)."""
+    [Use Valkey](../operate/index.md#use-valkey)."""
 
     map_size_bytes: Annotated[
         int,
@@ -322,13 +324,13 @@ class StorageConfig(Struct, frozen=True, kw_only=True):
     compact_hours: Annotated[
         int, Meta(ge=0, le=8760, description="a whole number of hours from 0 to 8760")
     ] = 24
-    """Hours between two [compactions](deletion.md#compaction), which remove deleted text from the
-    data files. With 0, only `hearth admin compact` does."""
+    """Hours between two [compactions](../operate/deletion.md#compaction), which remove deleted text
+    from the data files. With 0, only `hearth admin compact` does."""
 
     files: FileBackend = "disk"
     """The place of images and files. `disk` means `blobs/` in the data directory. An S3
-    [bucket](operate.md#files-in-a-bucket) needs the keys below. If there are files already, `hearth
-    files copy` brings them there.
+    [bucket](../operate/index.md#files-in-a-bucket) needs the keys below. If there are files
+    already, `hearth files copy` brings them there.
     """
 
     s3_endpoint: BucketEndpoint | None = None
@@ -347,7 +349,8 @@ class StorageConfig(Struct, frozen=True, kw_only=True):
 
     direct_downloads: Boolean = False
     """Whether clients get the files of messages [straight from the
-    bucket](files.md#direct-downloads-and-uploads). All clients must be able to reach it."""
+    bucket](../scale/object-storage.md#direct-downloads-and-uploads). All clients must be able to
+    reach it."""
 
     direct_uploads: Boolean = False
     """Whether clients send files straight to the bucket. Browsers need a CORS rule for this, which
@@ -359,7 +362,7 @@ class StorageConfig(Struct, frozen=True, kw_only=True):
 
 
 class BackupsConfig(Struct, frozen=True, kw_only=True):
-    """Encrypted [backups](backups.md) on a schedule.
+    """Encrypted [backups](../operate/backups.md) on a schedule.
 
     Hearth makes none until `place` and `public_keys` are set.
     """
@@ -471,9 +474,9 @@ class VoiceConfig(Struct, frozen=True, kw_only=True):
 
     guests_check: Boolean = True
     """Whether people without an account can
-    [test their connection](install.md#does-voice-get-through) on the page `/voice-check`. The page
-    shows the addresses that calls use. Set `false` if these must stay unknown, for example behind
-    another company's proxy."""
+    [test their connection](../install/index.md#does-voice-get-through) on the page `/voice-check`.
+    The page shows the addresses that calls use. Set `false` if these must stay unknown, for example
+    behind another company's proxy."""
 
     same_address: Boolean = True
     """Whether a bot must send media from the IP address of its gateway connection, so that nobody
@@ -487,15 +490,15 @@ class VoiceConfig(Struct, frozen=True, kw_only=True):
     only. Without this setting, Hearth asks no STUN server. With `p2p`, browsers ask it too."""
 
     turn: tuple[TurnUrl, ...] = ()
-    """[TURN relays](voice.md#relays) for browsers that can reach this server by neither UDP nor
-    TCP. Needs `turn_secret`."""
+    """[TURN relays](../install/voice.md#relays) for browsers that can reach this server by neither
+    UDP nor TCP. Needs `turn_secret`."""
 
     turn_secret: Secret | None = None
     """The secret that this server shares with the relays (`static-auth-secret` of coturn). Hearth
     derives a name and a password from it for each client, which are valid for one day."""
 
     p2p: Boolean = False
-    """Whether a call of two people can go [directly](client.md#calls-of-two) from browser to
+    """Whether a call of two people can go [directly](../use/index.md#calls-of-two) from browser to
     browser. Both people must turn it on in their settings, because each then learns the other's
     network address. To find their public addresses, the browsers ask the servers in `stun` and
     `turn`. Without such a server, two people behind different routers rarely connect directly, and
@@ -513,14 +516,14 @@ class VoiceConfig(Struct, frozen=True, kw_only=True):
     several `processes`, each gets an equal part."""
 
     processes: Annotated[int, Meta(ge=0, le=64, description="a number from 0 to 64")] = 0
-    """Number of [separate processes](voice.md#processes) for media. 0 means that the server's own
-    process carries it. With 1, a problem in voice cannot stop text. More are for servers with more
-    calls than one CPU core can carry. Each process needs a UDP port, counted up from that of `udp`:
-    with `processes = 2` and port 8080, open UDP 8080 and 8081."""
+    """Number of [separate processes](../install/voice.md#processes) for media. 0 means that the
+    server's own process carries it. With 1, a problem in voice cannot stop text. More are for
+    servers with more calls than one CPU core can carry. Each process needs a UDP port, counted up
+    from that of `udp`: with `processes = 2` and port 8080, open UDP 8080 and 8081."""
 
 
 class PushConfig(Struct, frozen=True, kw_only=True):
-    """[Notifications](notifications.md#push-services) on devices where no client is open."""
+    """[Notifications](../operate/notifications.md#push-services) on devices with no open client."""
 
     contact: ContactAddress | None = None
     """Your e-mail address, which push services get with each notification. They write to it if this
@@ -555,7 +558,7 @@ class OutboundConfig(Struct, frozen=True, kw_only=True):
 
 
 class PreviewsConfig(Struct, frozen=True, kw_only=True):
-    """[Previews of links](operate.md#link-previews) in messages, which Hearth makes."""
+    """[Previews of links](../operate/index.md#link-previews) in messages, which Hearth makes."""
 
     enabled: Boolean = True
     """Whether messages with links get a preview: title, description and image of the page. For
@@ -568,7 +571,7 @@ class PreviewsConfig(Struct, frozen=True, kw_only=True):
 
 
 class GifsConfig(Struct, frozen=True, kw_only=True):
-    """[GIF search](operate.md#gif-search). Favorites and recent GIFs work without it."""
+    """[GIF search](../operate/index.md#gif-search). Favorites and recent GIFs work without it."""
 
     provider: Literal["klipy", "giphy"] = "klipy"
     """The service that issued `api_key`."""
@@ -585,7 +588,7 @@ class GifsConfig(Struct, frozen=True, kw_only=True):
 
 
 class InteractionsConfig(Struct, frozen=True, kw_only=True):
-    """[Interactions](interactions.md): commands, buttons and forms that bots answer."""
+    """[Interactions](../bots/interactions.md): commands, buttons and forms that bots answer."""
 
     by_http: Boolean = False
     """Whether applications can get their interactions at an address of their own, instead of the
@@ -597,7 +600,7 @@ class InteractionsConfig(Struct, frozen=True, kw_only=True):
 
 
 class ModerationConfig(Struct, frozen=True, kw_only=True):
-    """[Moderation](moderate.md) in communities."""
+    """[Moderation](../moderate/index.md) in communities."""
 
     keep_deleted_hours: RetentionHours = 168
     """The time for which channels, roles and messages that a moderator deleted can be restored, and
@@ -605,11 +608,11 @@ class ModerationConfig(Struct, frozen=True, kw_only=True):
 
 
 class ImportsConfig(Struct, frozen=True, kw_only=True):
-    """[Imports](import.md) of communities from other services."""
+    """[Imports](../operate/import.md) of communities from other services."""
 
     discord_client_id: ClientId | None = None
     """The client ID of your application at Discord. With it and its secret, people can
-    [log in with Discord](import.md#authors-and-their-claims) to claim their messages."""
+    [log in with Discord](../operate/import.md#authors-and-their-claims) to claim their messages."""
 
     discord_client_secret: ClientSecret | None = None
     """The client secret of that application. The environment variable keeps it out of the settings
@@ -637,7 +640,7 @@ class ImportsConfig(Struct, frozen=True, kw_only=True):
 
 
 class EmailConfig(Struct, frozen=True, kw_only=True):
-    """[E-mail](accounts.md#e-mail): digests of missed messages, password resets and warnings.
+    """[E-mail](../operate/accounts.md#e-mail): digests, password resets and warnings.
 
     Hearth sends no email until `server` and `sender` are set. `hearth doctor mail ADDRESS` sends a
     test email and says what is wrong.
@@ -670,7 +673,7 @@ class EmailConfig(Struct, frozen=True, kw_only=True):
 
 
 class UpdatesConfig(Struct, frozen=True, kw_only=True):
-    """[Upgrades](upgrade.md), and the way back."""
+    """[Upgrades](../operate/upgrade.md), and the way back."""
 
     url: ReleaseUrl | None = None
     """A page that names the files of the newest release, such as its list of hashes. Hearth reads
@@ -693,7 +696,7 @@ class UpdatesConfig(Struct, frozen=True, kw_only=True):
 
 
 class ClusterConfig(Struct, frozen=True, kw_only=True):
-    """[Several machines](grow.md#several-machines) that serve one Hearth.
+    """[Several machines](../scale/cluster.md#several-machines) that serve one Hearth.
 
     If `address` is set, this machine is a node of a cluster. All nodes serve people, and one of
     them, the owner, makes all changes. If it fails, another one takes over within seconds. All
@@ -717,16 +720,16 @@ class ClusterConfig(Struct, frozen=True, kw_only=True):
     it is not set, it is the name of the machine."""
 
     roles: NodeRoles = ("gateway", "rest", "voice", "jobs")
-    """The [tasks](grow.md#roles) of this node: `gateway` keeps the connections of clients, `rest`
-    takes requests and files, and `voice` carries calls. Nodes with `jobs` share searches, link
-    previews and notifications, and one of them is the owner."""
+    """The [tasks](../scale/cluster.md#roles) of this node: `gateway` keeps the connections of
+    clients, `rest` takes requests and files, and `voice` carries calls. Nodes with `jobs` share
+    searches, link previews and notifications, and one of them is the owner."""
 
     region: Region | None = None
     """The place of this machine. Voice channels can choose a region for their calls."""
 
 
 class SsoConfig(Struct, frozen=True, kw_only=True):
-    """A provider for [single sign-on](sign-in.md#single-sign-on) by OpenID Connect.
+    """An OIDC provider for [single sign-on](../operate/authentication.md#single-sign-on).
 
     Each provider has a section of its own. Replace `ID` with up to 32 lowercase letters and digits.
     `hearth doctor sso` checks the providers, and prints the redirect address that each one needs.

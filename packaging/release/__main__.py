@@ -1,4 +1,4 @@
-"""The command behind `make dist`. docs/release.md explains it."""
+"""The command behind `make dist`. docs/develop/releasing.md explains it."""
 
 import os
 import re

@@ -99,7 +99,7 @@ def fetch(architecture: Architecture, *, or_newest: bool) -> None:
         if gone and not or_newest:
             raise BuildError(
                 f"Debian no longer offers {names}. Run `make lock-debian`, and commit the result."
-                " To repeat an old build, see docs/release.md."
+                " To repeat an old build, see docs/develop/releasing.md."
             )
         if gone:
             print(f"dist: Debian no longer offers {names}; using newer versions")

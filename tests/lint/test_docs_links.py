@@ -60,8 +60,8 @@ def test_the_site_menu_has_every_page() -> None:
     nav = tomllib.loads((ROOT / "zensical.toml").read_text())["project"]["nav"]
     menu = list(shown(nav))
     assert len(menu) == len({*menu})
-    pages = {page.name for page in DOCS.glob("*.md")}
-    assert {*menu} == {*pages, "decisions/index.md"}
+    pages = {*DOCS.rglob("*.md")} - {*DOCS.glob("decisions/[0-9]*.md")}
+    assert {DOCS / page for page in menu} == pages
 
 
 def test_the_index_of_decisions_is_complete() -> None:
@@ -73,5 +73,5 @@ def test_the_index_of_decisions_is_complete() -> None:
 
 
 def test_links_are_recognized() -> None:
-    assert "docs/install.md" in links(ROOT / "README.md")
+    assert "docs/install/index.md" in links(ROOT / "README.md")
     assert "not-supported-yet" in anchors(ROOT / "README.md")

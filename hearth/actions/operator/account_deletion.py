@@ -1,4 +1,4 @@
-"""Disables and deletes accounts. `docs/accounts.md` lists what is deleted and what stays."""
+"""Disables and deletes accounts. `docs/operate/accounts.md` lists what remains."""
 
 from contextlib import suppress
 

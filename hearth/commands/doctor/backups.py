@@ -36,7 +36,7 @@ def check_backups(config: Config) -> list[Finding]:
         return [_report_config_mismatch(active, settings.place)]
     if settings.place is None:
         text = "Hearth makes no backups by itself."
-        remedy = "Run `hearth backups key FILE`, and do what it prints. See docs/backups.md."
+        remedy = "Run `hearth backups key FILE` and follow its steps. See docs/operate/backups.md."
         return [Finding(_SUBJECT, "warning", text, remedy, advice="backups")]
     try:
         require_public_keys(settings.public_keys)

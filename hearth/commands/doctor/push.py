@@ -14,7 +14,7 @@ def check_https(config: Config) -> list[Finding]:
     if config.tls.certificate is not None or (url is not None and url.startswith("https://")):
         return []
     text = "There is no HTTPS. Browsers offer notifications only on localhost."
-    remedy = "Set names in [tls], or use a proxy with HTTPS. See docs/https.md."
+    remedy = "Set names in [tls], or use a proxy with HTTPS. See docs/install/https.md."
     return [Finding("https", "warning", text, remedy)]
 
 
@@ -69,6 +69,6 @@ def check_devices(user: str, devices: list[dict[str, Any]]) -> list[Finding]:
         if device["result"] == "gone":
             remedy = "Turn notifications on again on this device. Hearth has forgotten it."
         elif device["result"] == "refused":
-            remedy = "See docs/notifications.md. The log of the server has the details."
+            remedy = "See docs/operate/notifications.md. The log of the server has the details."
         findings.append(Finding("device", "trouble", f"{name}: {device['reason']}", remedy))
     return findings

@@ -42,7 +42,7 @@ def _https_hint(config: Config) -> str:
     port = config.setup.https_port
     obstacle = check_port(config.setup.host or wildcard_host(), port)
     if obstacle is None or obstacle.reason != "taken":
-        return "Set names in [tls] to the domain or address of this server. See docs/https.md."
+        return "Set names in [tls] to your domain or IP address. See docs/install/https.md."
     program = identify_proxy(obstacle.program) or obstacle.program or "Another program"
     return (
         f"{program} has port {port}. Put Hearth behind it: `hearth proxy DOMAIN` prints the lines."
@@ -98,7 +98,7 @@ def check_certificate(config: Config, now_s: float) -> list[Finding]:
                 "warning" if local else "trouble",
                 "There is no HTTPS. Browsers need it for microphones and notifications, except on"
                 " localhost, and bots need it for voice.",
-                "Set a certificate in [tls], or use a proxy with HTTPS. See docs/install.md.",
+                "Set a certificate in [tls], or use a proxy with HTTPS. See docs/install/index.md.",
             )
         ]
     try:

@@ -58,7 +58,8 @@ def check_relays(
                     "trouble" if private else "warning",
                     f"{text} {', '.join(private or check.trial.elsewhere)}. Your members can reach"
                     " every machine that the relay can reach.",
-                    "Set denied-peer-ip and allowed-peer-ip in turnserver.conf: see docs/voice.md.",
+                    "Set denied-peer-ip and allowed-peer-ip in turnserver.conf."
+                    " See docs/install/voice.md.",
                 )
             )
     return findings

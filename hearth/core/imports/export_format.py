@@ -1,4 +1,4 @@
-"""The names and the JSON of an exported community. `docs/export.md` describes the format."""
+"""File names and JSON of an exported community. `docs/operate/export.md` describes the format."""
 
 from typing import Any, cast
 

@@ -1,4 +1,4 @@
-"""Reads the export of a community from another Hearth. `docs/export.md` describes the format."""
+"""Reads a community export from another Hearth. `docs/operate/export.md` describes the format."""
 
 import asyncio
 from collections.abc import AsyncIterator, Iterator

@@ -1,4 +1,4 @@
-"""Account deletion: each fact in docs/accounts.md, "Deleted accounts"."""
+"""Account deletion: each fact in docs/operate/accounts.md, "Deleted accounts"."""
 
 from typing import Any
 

@@ -1,6 +1,6 @@
 """Runs bot programs in a network namespace, from which they reach the test's server only.
 
-The lines that set a library's addresses come from docs/bots.md.
+The lines that set a library's addresses come from docs/bots/index.md.
 """
 
 import asyncio
@@ -23,7 +23,7 @@ from tests.support.paths import ROOT
 from tests.support.requirements import CACHE, missing, slow_only, unsupported
 
 HERE = Path(__file__).parent
-GUIDE = ROOT / "docs" / "bots.md"
+GUIDE = ROOT / "docs/bots/index.md"
 EXAMPLES = CACHE / "examples"
 ADMINISTRATOR = 1 << 3
 CRASH = re.compile(r"Traceback|panic|Exception|DiscordAPIError|Error:|^E \d|\[ERROR\]")
@@ -102,7 +102,7 @@ class BotSandbox:
         self.bot_id, self.guild_id, self.channel_id = str(self.bot.id), str(guild), str(channel)
 
     def addresses(self, library: str) -> str:
-        """Return the lines of docs/bots.md for a library, with this server's address."""
+        """Return the lines of docs/bots/index.md for a library, with this server's address."""
         section = GUIDE.read_text().partition(f"\n### {library}\n")[2]
         lines = re.findall(r"```\w+\n(.*?)```", section, re.DOTALL)[0]
         assert "s://chat.example.org" in lines

@@ -28,7 +28,7 @@ discordgo() {
     module=github.com/bwmarrin/discordgo
     go mod init examples && go get "$module@v0.29.0" || return 1
     source=$(go list -m -f '{{.Dir}}' "$module")
-    sed -n '/^package main$/,/^}$/p' "$root/docs/bots.md" >hearth.txt
+    sed -n '/^package main$/,/^}$/p' "$root/docs/bots/index.md" >hearth.txt
     for example in "$source"/examples/*/; do
         name=$(basename "$example")
         mkdir -p "source/$name" && cp "$source/examples/$name/main.go" "source/$name" &&

@@ -1,4 +1,4 @@
-"""With the lines of docs/bots.md, one small bot for each library takes an order."""
+"""With the lines of docs/bots/index.md, one small bot for each library takes an order."""
 
 import asyncio
 import re

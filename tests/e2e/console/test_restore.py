@@ -61,7 +61,7 @@ async def test_an_owner_restores_a_lost_server(
         page = (await WebUser.open(browser, new, "newcomer")).page
         owner = Owner(page)
         await page.goto(f"{new.url}/console/certificate")
-        await owner.sees("docs/https.md")
+        await owner.sees("docs/install/https.md")
         await owner.look("certificate")
         for name, path in (("friends", "/"), ("welcome", "/welcome")):
             await page.goto(new.url + path)

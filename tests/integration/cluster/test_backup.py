@@ -1,4 +1,4 @@
-"""A backup of a cluster that runs comes back in a new cluster, by the steps of `docs/grow.md`."""
+"""A live cluster backup is restored to a new cluster, by the steps of `docs/scale/cluster.md`."""
 
 import asyncio
 from contextlib import ExitStack

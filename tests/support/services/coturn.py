@@ -1,4 +1,4 @@
-"""Starts a TURN relay on this machine: coturn with the settings of docs/voice.md."""
+"""Starts a TURN relay on this machine: coturn with the settings of docs/install/voice.md."""
 
 import random
 import re
@@ -18,7 +18,7 @@ from tests.support.requirements import slow_only
 COTURN = shutil.which("turnserver")
 SECRET = "a-secret-of-two-servers"
 
-_PAGE = ROOT / "docs" / "voice.md"
+_PAGE = ROOT / "docs/install/voice.md"
 _START_TIMEOUT_S = 30.0
 
 

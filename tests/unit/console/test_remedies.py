@@ -48,7 +48,7 @@ def test_each_alert_has_a_remedy() -> None:
 def test_each_check_has_a_remedy() -> None:
     table = (PAGES / "server/remedies.ts").read_text().partition("const OF_ADVICE")[2]
     assert set(re.findall(r"^  (\w+): \[[^]]", table, re.MULTILINE)) == dict(CHECKS).keys()
-    sections = re.findall(r'"([a-z-]+\.md)#([a-z-]+)"', table)
+    sections = re.findall(r'"([a-z/-]+\.md)#([a-z-]+)"', table)
     assert len(sections) == table.count("steps(")
     for file, section in sections:
         headings = re.findall(r"^#+ (.+)", (ROOT / "docs" / file).read_text(), re.MULTILINE)

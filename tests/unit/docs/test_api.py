@@ -1,4 +1,4 @@
-"""The tables in docs/api.md match the operations in hearth/actions/.
+"""The tables in docs/reference/api.md match the operations in hearth/actions/.
 
 `make tables` writes the page.
 """
@@ -15,7 +15,7 @@ from tests.support.paths import ROOT
 
 assert MODULES
 
-DOCS = ROOT / "docs" / "api.md"
+DOCS = ROOT / "docs/reference/api.md"
 INTRODUCTION = """\
 # Operations
 
@@ -23,8 +23,8 @@ This page lists every HTTP route and Gateway command. It is generated from the c
 
 Names, paths and fields are those of Discord's [API
 reference](https://docs.discord.com/developers/reference). If you send a parameter that Hearth does
-not support yet, the error names it. [Log-ins](sign-in.md#for-other-clients) and other additions
-have their fields in `/api/docs` of a running server.
+not support yet, the error names it. [Log-ins](../operate/authentication.md#for-other-clients) and
+other additions have their fields in `/api/docs` of a running server.
 
 Each request is checked in this order:
 

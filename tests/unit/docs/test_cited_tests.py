@@ -9,7 +9,7 @@ from tests.support.paths import ROOT
 NAMED = re.compile(r"`(tests/[\w/]+\.py)::(\w+)`")
 
 
-@pytest.mark.parametrize("page", ["voice-development.md"])
+@pytest.mark.parametrize("page", ["develop/voice.md"])
 def test_every_proof_exists(page: str) -> None:
     named = NAMED.findall((ROOT / "docs" / page).read_text(encoding="utf-8"))
     assert named

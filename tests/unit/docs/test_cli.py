@@ -1,4 +1,4 @@
-"""docs/cli.md describes every command, argument and option of `hearth`."""
+"""docs/reference/cli.md describes every command, argument and option of `hearth`."""
 
 import re
 from collections.abc import Iterator
@@ -9,7 +9,7 @@ import pytest
 from hearth.cli import main
 from tests.support.paths import ROOT
 
-TEXT = (ROOT / "docs" / "cli.md").read_text()
+TEXT = (ROOT / "docs/reference/cli.md").read_text()
 
 
 def commands(command: click.Command, path: tuple[str, ...]) -> Iterator[tuple[str, click.Command]]:

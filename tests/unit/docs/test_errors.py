@@ -1,4 +1,4 @@
-"""The table in docs/errors.md matches hearth/core/errors.py.
+"""The table in docs/reference/errors.md matches hearth/core/errors.py.
 
 `make tables` writes the table.
 """
@@ -19,7 +19,7 @@ from hearth.core.errors import (
 )
 from tests.support.paths import ROOT
 
-DOCS = ROOT / "docs" / "errors.md"
+DOCS = ROOT / "docs/reference/errors.md"
 HEAD = "| code | status | text | what to do |\n|---|---|---|---|\n"
 
 

@@ -1,4 +1,4 @@
-"""The table in docs/events.md matches hearth/core/events/.
+"""The table in docs/reference/events.md matches hearth/core/events/.
 
 `make tables` writes the table.
 """
@@ -12,7 +12,7 @@ from hearth.core.events.base import NO_INTENT_REQUIRED, USERS_ONLY_INTENT, Event
 from hearth.core.permissions import permission_names
 from tests.support.paths import ROOT
 
-DOCS = ROOT / "docs" / "events.md"
+DOCS = ROOT / "docs/reference/events.md"
 HEAD = "| event | intent | who gets it | what happened |\n|---|---|---|---|\n"
 
 AUDIENCES = {

@@ -349,7 +349,7 @@ def test_every_key_has_a_docstring():
     ("words", "made", "file"),
     [
         ([], render_example, "config.example.toml"),
-        (["page"], render_reference, "docs/configure.md"),
+        (["page"], render_reference, "docs/reference/configuration.md"),
     ],
 )
 def test_setting_descriptions_in_the_example_are_current(

@@ -1,4 +1,4 @@
-"""The rules that decide whether a member may use a command. docs/bot-commands.md explains them.
+"""The rules that decide whether a member may use a command. docs/bots/commands.md explains them.
 
 The web client has the same rules in `core/commands.ts`, to hide commands.
 """

@@ -3,7 +3,7 @@
 There is no input or output here. For each group, a list has a header and then the group's members,
 sorted by name. The groups are the hoisted roles from the highest down with their online members,
 then "online" for other online members, then "offline". Each member who sees the channel is in the
-list once. Channels with the same members share a list. `docs/events.md` describes
+list once. Channels with the same members share a list. `docs/reference/events.md` describes
 GUILD_MEMBER_LIST_UPDATE.
 """
 

@@ -154,7 +154,7 @@ export const consoleServer = texts("consoleServer", {
     files: "Another program renews these files. Hearth loads new ones automatically.",
     proxy: "Your reverse proxy manages and renews the certificate.",
     plain: "To turn on HTTPS, add your domain to “names” in the [tls] section of the config file. Then start Hearth again:",
-    plainWhere: "The --config option points to this file. The Debian package uses /etc/hearth/config.toml. For all steps, see “HTTPS” in the docs (docs/https.md).",
+    plainWhere: "The --config option points to this file. The Debian package uses /etc/hearth/config.toml. For all steps, see “HTTPS” in the docs (docs/install/https.md).",
     more: "Additional names",
     moreIntro: "Add other names or addresses of this machine, such as its address in a VPN. Hearth issues a new certificate immediately, and devices continue to trust it.",
     failed: "The last renewal failed {time}.",

@@ -58,7 +58,7 @@ const steps = (guide: Guide["guide"], manual: string): Remedy => ({ words: "guid
  * that does the same, so the advice is hidden. `tests/unit/console/test_remedies.py` demands that the server gives each advice.
  */
 const OF_ADVICE: { advice: string; remedy: Remedy; replaces?: true }[] = [
-  { advice: "listen", remedy: steps("listen", "configure.md#listen") },
+  { advice: "listen", remedy: steps("listen", "reference/configuration.md#listen") },
   { advice: "mail", remedy: { words: "mail", page: "mail" }, replaces: true },
   { advice: "contact", remedy: { words: "mail", page: "mail" }, replaces: true },
   { advice: "backups", remedy: { words: "setUp", page: "backups" }, replaces: true },
@@ -75,16 +75,16 @@ const OF_CHECK: Record<string, Remedy[]> = {
   voice: [{ words: "voice", page: "voice" }],
   backups: [backups],
   versions: [{ words: "updates", page: "updates" }],
-  server: [{ words: "restart", task: "restart", when: (state) => !state.machine.cluster }, steps("server", "operate.md#when-something-is-wrong")],
-  ports: [steps("ports", "configure.md#http")],
-  clock: [steps("clock", "operate.md#a-clock-that-was-ahead")],
-  memory: [steps("memory", "grow.md#estimate-what-you-need")],
-  database: [steps("database", "operate.md#use-postgresql")],
-  messages: [steps("messages", "operate.md#use-cassandra")],
-  counters: [steps("counters", "operate.md#use-valkey")],
-  cluster: [steps("cluster", "grow.md#run-it")],
-  files: [steps("files", "operate.md#files-in-a-bucket")],
-  sso: [steps("sso", "sign-in.md#single-sign-on")],
+  server: [{ words: "restart", task: "restart", when: (state) => !state.machine.cluster }, steps("server", "operate/index.md#when-something-is-wrong")],
+  ports: [steps("ports", "reference/configuration.md#http")],
+  clock: [steps("clock", "operate/index.md#a-clock-that-was-ahead")],
+  memory: [steps("memory", "scale/cluster.md#estimate-what-you-need")],
+  database: [steps("database", "operate/index.md#use-postgresql")],
+  messages: [steps("messages", "operate/index.md#use-cassandra")],
+  counters: [steps("counters", "operate/index.md#use-valkey")],
+  cluster: [steps("cluster", "scale/cluster.md#run-it")],
+  files: [steps("files", "operate/index.md#files-in-a-bucket")],
+  sso: [steps("sso", "operate/authentication.md#single-sign-on")],
 };
 
 /** Return the buttons of an alert. That of a newer server leads to the checks. */
