@@ -1,4 +1,19 @@
-"""The dispatcher: every call enters here once, and is checked in the same order."""
+"""The dispatcher: the single entry point for running an operation.
+
+REST requests, gateway commands, admin commands and background jobs all call `dispatch`, so every
+operation gets the same checks in the same order:
+
+1. Locate the aggregate (guild, DM or user) that the call belongs to.
+2. Charge the caller's rate limit.
+3. Authorize the caller. This precedes validation, so outsiders learn nothing from form errors.
+4. Read the request. This precedes locking, so a slow upload blocks no other call.
+5. Lock the aggregate if the operation commits, and authorize again if the aggregate has changed.
+6. Enforce sanctions such as timeouts and blocks.
+7. Run the handler, and roll back its partial work if it raises `ApiError`.
+
+These steps run in the leader. A worker reads the request and forwards it there over RPC, unless
+the operation is a read that the worker can serve from its own replica.
+"""
 
 from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
@@ -30,7 +45,7 @@ from hearth.runtime.voice import reconcile_voice_states
 
 
 class RequestContent(Struct, gc=False, kw_only=True):
-    """The content of a request: decoded forms, the audit log reason and stored files."""
+    """A decoded request: its body, query, audit log reason and uploaded files."""
 
     body: Any = None
     query: Struct | None = None
@@ -39,10 +54,21 @@ class RequestContent(Struct, gc=False, kw_only=True):
 
 
 PermissionCheck = Callable[[int], Awaitable[None]]
-"""Raise a refusal unless the caller may make this call and has the given permissions."""
+"""Raises `ApiError` unless the caller may make the call and has the given permission bits."""
 
 RequestReader = Callable[[PermissionCheck], Awaitable[RequestContent]]
-"""Read a request. A reader awaits the check before it stores the first file."""
+"""Reads a request from the network. It must await the check before storing the first file."""
+
+
+class _Call(Struct, gc=False):
+    """One invocation of an operation, as it passes through the steps."""
+
+    runtime: Runtime
+    operation: Operation
+    caller: Principal
+    params: Params
+    aggregate_id: int
+    content: RequestContent
 
 
 async def dispatch(
@@ -57,79 +83,148 @@ async def dispatch(
     *,
     read: RequestReader | None = None,
 ) -> OperationResult:
-    """Run `operation` for `caller`, in this process or in the one that owns the aggregate.
+    """Run `operation` on behalf of `caller`. The first failed check raises `ApiError`.
 
-    The steps are: find the aggregate, count the rate limit, check access and permissions, read the
-    request, take the aggregate's lock if the operation commits, check sanctions, run the operation.
-    The first step that fails raises `ApiError`, so callers without access learn nothing about
-    forms. `params` are the parameters of the path by name.
-
-    Doors pass `read`; calls from inside pass decoded forms. The request is read before the lock is
-    taken, so a slow upload delays nobody. If the aggregate changes meanwhile, access and
-    permissions are checked again.
+    `params` holds the path parameters. Internal callers pass a decoded `body` and `query`. The
+    HTTP server passes `read` instead, which defers reading the request until it is needed.
     """
     if caller.bearer is not None:
-        _check_bearer(operation, caller.bearer)
-    scope_type: type[Scope] = operation.scope
-    content = RequestContent(body=body, query=query, reason=reason, uploads=uploads)
+        _check_oauth_scope(operation, caller.bearer)
     try:
-        aggregate_id = await scope_type.locate(runtime, caller, params)
+        aggregate_id = await operation.scope.locate(runtime, caller, params)
     except ApiError as exc:
+        # Requests for unknown IDs are rate limited too.
         exc.rate_limit = count_call(
             runtime, runtime.null_aggregate, operation.bucket, operation.rate, caller, 0
         )
         raise
+    content = RequestContent(body=body, query=query, reason=reason, uploads=uploads)
+    call = _Call(runtime, operation, caller, params, aggregate_id, content)
     leader = runtime.placement.leader_for(aggregate_id)
-    if leader is not None:
-        if read is not None:
-            try:
-                content = await read(
-                    partial(_check_on_replica, runtime, operation, aggregate_id, caller, params)
-                )
-            except ApiError as exc:
-                exc.rate_limit = await leader.count(operation.name, caller, dict(params))
-                raise
-        if operation.anywhere:
-            return await _read_on_replica(
-                runtime, leader, operation, aggregate_id, caller, params, content
-            )
-        return await _forward(leader, operation, caller, params, content)
-    if caller.kind == "user" and operation.method in WRITE_METHODS:
-        runtime.activity.record(caller.user_id)
-    aggregate = await _load_aggregate(runtime, operation, aggregate_id)
-    limit = _charge(runtime, operation, aggregate, caller, params)
+    if leader is None:
+        return await _dispatch_in_leader(call, read)
+    return await _dispatch_in_worker(call, leader, read)
+
+
+async def charge_rate_limit(
+    runtime: Runtime, operation: Operation, caller: Principal, params: Params
+) -> RateLimitStatus | None:
+    """Charge a call that a worker has served or rejected itself. Rate limits live in the leader."""
+    aggregate_id = await operation.scope.locate(runtime, caller, params)
+    call = _Call(runtime, operation, caller, params, aggregate_id, RequestContent())
+    return _charge(call, await _load_aggregate(call))
+
+
+# In the leader
+
+
+async def _dispatch_in_leader(call: _Call, read: RequestReader | None) -> OperationResult:
+    runtime, operation = call.runtime, call.operation
+    if call.caller.kind == "user" and operation.method in WRITE_METHODS:
+        runtime.activity.record(call.caller.user_id)
+    aggregate = await _load_aggregate(call)
+    rate_limit = _charge(call, aggregate)
     try:
-        scope: Scope | None = None
-        if thread_id := _target_thread_id(scope_type, aggregate, params):
+        thread_id = _target_thread_id(call, aggregate)
+        if thread_id:
             await runtime.archived_threads.load(aggregate, thread_id)
+        scope = None
         if read is not None:
-            scope = _authorize(runtime, operation, aggregate, caller, params)
-            content = await read(partial(_check_permissions, scope, operation))
-            # An aggregate can leave memory during a long upload.
-            aggregate = await _load_aggregate(runtime, operation, aggregate_id)
+            scope = _authorize(call, aggregate)
+            call.content = await read(partial(_check_upload, scope, operation))
+            # The aggregate or the thread may have been evicted during a long upload.
+            aggregate = await _load_aggregate(call)
             if thread_id:
                 await runtime.archived_threads.load(aggregate, thread_id)
-        if operation.commits and aggregate_id:
-            value = await _run_locked(runtime, operation, aggregate, caller, params, content, scope)
+        if operation.commits and call.aggregate_id:
+            value = await _run_locked(call, aggregate, scope)
         else:
-            value = await _run(runtime, operation, aggregate, caller, params, content, scope)
+            value = await _run(call, aggregate, scope)
     except ApiError as exc:
-        exc.rate_limit = limit
+        exc.rate_limit = rate_limit
         raise
-    return OperationResult(value, limit, isinstance(value, Created))
+    return OperationResult(value, rate_limit, isinstance(value, Created))
 
 
-def _forward(
-    leader: RpcClient,
-    operation: Operation,
-    caller: Principal,
-    params: Params,
-    content: RequestContent,
-) -> Awaitable[OperationResult]:
+def _charge(call: _Call, aggregate: Aggregate) -> RateLimitStatus | None:
+    operation, caller, params = call.operation, call.caller, call.params
+    if operation.scope.token_in_path:
+        caller = operation.scope.rate_limit_principal(aggregate, caller, params)
+    # As on Discord, each value of the "major parameter" has a separate limit.
+    if aggregate.id:
+        major = int(params.get("channel_id") or aggregate.id)
+    elif caller.user_id:
+        major = ""
+    else:
+        major = params.get("address", "")
+    status = count_call(call.runtime, aggregate, operation.bucket, operation.rate, caller, major)
+    return None if operation.quiet else status
+
+
+async def _check_upload(scope: Scope, operation: Operation, permissions: int) -> None:
+    scope.require(permissions)
+    if isinstance(scope, GuildScope):
+        await enforce_sanctions(scope, operation)
+
+
+async def _run_locked(call: _Call, aggregate: Aggregate, scope: Scope | None) -> object:
+    state = aggregate.call_state
+    state.calls += 1  # Keeps the lock from being discarded while calls are queued on it.
+    try:
+        async with state.lock:
+            version = aggregate.version
+            try:
+                return await _run(call, aggregate, scope)
+            finally:
+                # Any commit can cost a member the permission to stay in a voice channel.
+                if aggregate.version != version:
+                    reconcile_voice_states(call.runtime, aggregate)
+    finally:
+        state.calls -= 1
+        aggregate.release_if_idle()
+
+
+# In a worker
+
+
+async def _dispatch_in_worker(
+    call: _Call, leader: RpcClient, read: RequestReader | None
+) -> OperationResult:
+    if read is not None:
+        try:
+            call.content = await read(partial(_check_upload_on_replica, call))
+        except ApiError as exc:
+            exc.rate_limit = await leader.count(call.operation.name, call.caller, dict(call.params))
+            raise
+    if not call.operation.anywhere:
+        return await _forward(call, leader)
+    result = await _run_on_replica(call, leader)
+    if result is None:
+        result = await _forward(call, leader)
+        # Only successful reads count, so outsiders cannot fill this worker's memory with replicas.
+        _replicate_if_popular(call, leader)
+    return result
+
+
+async def _check_upload_on_replica(call: _Call, permissions: int) -> None:
+    """Avoid storing the files of a doomed call. The leader still makes the binding decision."""
+    aggregate = await _load_aggregate(call)
+    snapshot = aggregate.snapshot
+    thread_id = _target_thread_id(call, aggregate)
+    if thread_id and snapshot is not None and snapshot.thread(thread_id) is None:
+        # Only commits may change a replica, so load the thread into a throwaway aggregate.
+        threads = call.runtime.archived_threads
+        aggregate = Aggregate(call.runtime, call.aggregate_id)
+        aggregate.snapshot = await threads.extend_snapshot(snapshot, [thread_id])
+    _authorize(call, aggregate).require(permissions)
+
+
+def _forward(call: _Call, leader: RpcClient) -> Awaitable[OperationResult]:
+    content = call.content
     return leader.call(
-        operation.name,
-        caller,
-        dict(params),
+        call.operation.name,
+        call.caller,
+        dict(call.params),
         content.body,
         content.query,
         content.reason,
@@ -137,216 +232,115 @@ def _forward(
     )
 
 
-async def _read_on_replica(
-    runtime: Runtime,
-    leader: RpcClient,
-    operation: Operation,
-    aggregate_id: int,
-    caller: Principal,
-    params: Params,
-    content: RequestContent,
-) -> OperationResult:
-    """Run a call that changes nothing on this process's copy, or in the owner if there is none.
-
-    The owner counts the call first. Its answer follows all earlier commits, so the copy then has
-    every change that was acknowledged before the call began, such as a ban.
-    """
-    if _usable_replica(runtime, leader, operation.scope, aggregate_id, params) is not None:
-        limit = await leader.count(operation.name, caller, dict(params))
-        aggregate = _usable_replica(runtime, leader, operation.scope, aggregate_id, params)
-        if aggregate is not None and aggregate.version != UNCONFIRMED:
-            try:
-                return OperationResult(
-                    await _run(runtime, operation, aggregate, caller, params, content, None), limit
-                )
-            except (LeaderChangedError, DatabaseUnavailableError):
-                pass  # The owner may still reach the database.
-            except ApiError as exc:
-                exc.rate_limit = limit
-                raise
-    result = await _forward(leader, operation, caller, params, content)
-    # Only calls that succeed count, so that strangers cannot fill the memory.
-    is_missing = (
-        operation.scope.has_snapshot and leader.is_synced and aggregate_id not in runtime.aggregates
-    )
-    if is_missing and runtime.replica_demand.record_read(aggregate_id):
-        runtime.tasks.start(runtime.load_aggregate(aggregate_id), name="copy")
-    return result
+async def _run_on_replica(call: _Call, leader: RpcClient) -> OperationResult | None:
+    """Serve a read locally, or return None if the leader has to serve it."""
+    if _usable_replica(call, leader) is None:
+        return None
+    # This round trip doubles as a read barrier. The response is ordered after all earlier commits,
+    # so the replica then has every change acknowledged before the call, such as a ban.
+    rate_limit = await leader.count(call.operation.name, call.caller, dict(call.params))
+    replica = _usable_replica(call, leader)
+    if replica is None or replica.version == UNCONFIRMED:
+        return None
+    try:
+        return OperationResult(await _run(call, replica, None), rate_limit)
+    except (LeaderChangedError, DatabaseUnavailableError):
+        return None  # The leader may still be able to reach the database.
+    except ApiError as exc:
+        exc.rate_limit = rate_limit
+        raise
 
 
-def _usable_replica(
-    runtime: Runtime, leader: RpcClient, scope_type: type[Scope], aggregate_id: int, params: Params
-) -> Aggregate | None:
-    """Return the copy of an aggregate if it has the place of a call.
-
-    The owner loads archived threads.
-    """
+def _usable_replica(call: _Call, leader: RpcClient) -> Aggregate | None:
+    runtime, scope_type = call.runtime, call.operation.scope
     if not leader.is_synced:
         return None
     if not scope_type.has_snapshot:
-        return runtime.user_aggregate(aggregate_id)
-    aggregate = runtime.aggregates.get(aggregate_id)
-    if aggregate is None or aggregate.snapshot is None:
+        return runtime.user_aggregate(call.aggregate_id)
+    replica = runtime.aggregates.get(call.aggregate_id)
+    if replica is None or replica.snapshot is None:
         return None
-    channel_id = scope_type.target_channel_id(params)
-    if channel_id and aggregate.snapshot.channel(channel_id) is None:
-        return None
-    aggregate.used_at = runtime.clock.now()
-    return aggregate
+    channel_id = scope_type.target_channel_id(call.params)
+    if channel_id and replica.snapshot.channel(channel_id) is None:
+        return None  # Possibly an archived thread, which only the leader can load.
+    replica.used_at = runtime.clock.now()
+    return replica
 
 
-def _check_bearer(operation: Operation, bearer: BearerGrant) -> None:
-    """Refuse a Bearer token unless the operation names one of its scopes."""
+def _replicate_if_popular(call: _Call, leader: RpcClient) -> None:
+    runtime, aggregate_id = call.runtime, call.aggregate_id
+    if not call.operation.scope.has_snapshot or not leader.is_synced:
+        return
+    if aggregate_id not in runtime.aggregates and runtime.replica_demand.record_read(aggregate_id):
+        runtime.tasks.start(runtime.load_aggregate(aggregate_id), name="load-replica")
+
+
+# Shared steps
+
+
+def _check_oauth_scope(operation: Operation, bearer: BearerGrant) -> None:
     if not operation.oauth:
         raise ApiError(UNAUTHORIZED)
     if operation.oauth != ANY_SCOPE and operation.oauth not in bearer.scopes:
         raise ApiError(MISSING_SCOPE)
 
 
-async def charge_rate_limit(
-    runtime: Runtime, operation: Operation, caller: Principal, params: Params
-) -> RateLimitStatus | None:
-    """Count a call of this process's aggregate against its rate limit, without running it."""
-    aggregate_id = await operation.scope.locate(runtime, caller, params)
-    return _charge(
-        runtime, operation, await _load_aggregate(runtime, operation, aggregate_id), caller, params
-    )
-
-
-def _charge(
-    runtime: Runtime, operation: Operation, aggregate: Aggregate, caller: Principal, params: Params
-) -> RateLimitStatus | None:
-    if operation.scope.token_in_path:
-        caller = operation.scope.rate_limit_principal(aggregate, caller, params)
-    if aggregate.id:
-        major = int(params.get("channel_id") or aggregate.id)
-    else:
-        major = "" if caller.user_id else params.get("address", "")
-    limit = count_call(runtime, aggregate, operation.bucket, operation.rate, caller, major)
-    return None if operation.quiet else limit
-
-
-async def _load_aggregate(runtime: Runtime, operation: Operation, aggregate_id: int) -> Aggregate:
-    """Return the aggregate of a call, loaded if necessary."""
+async def _load_aggregate(call: _Call) -> Aggregate:
+    runtime, aggregate_id = call.runtime, call.aggregate_id
     if not aggregate_id:
         return runtime.null_aggregate
     aggregate = runtime.aggregates.get(aggregate_id)
     if aggregate is None or aggregate.version == UNCONFIRMED:
-        aggregate = (
-            await runtime.load_aggregate(aggregate_id)
-            if operation.scope.has_snapshot
-            else runtime.user_aggregate(aggregate_id)
-        )
+        if call.operation.scope.has_snapshot:
+            aggregate = await runtime.load_aggregate(aggregate_id)
+        else:
+            aggregate = runtime.user_aggregate(aggregate_id)
     aggregate.used_at = runtime.clock.now()
     return aggregate
 
 
-def _target_thread_id(scope_type: type[Scope], aggregate: Aggregate, params: Params) -> int:
-    """Return the ID of a call's channel if it may be a thread, or else 0."""
+def _target_thread_id(call: _Call, aggregate: Aggregate) -> int:
+    """Return the call's channel ID if it could be a thread, or 0."""
     snapshot = aggregate.snapshot
     if snapshot is None:
         return 0
-    channel_id = scope_type.target_channel_id(params)
+    channel_id = call.operation.scope.target_channel_id(call.params)
     return 0 if channel_id in snapshot.channels else channel_id
 
 
-async def _check_permissions(scope: Scope, operation: Operation, needs: int) -> None:
-    """Check sanctions, and permissions beyond those that the operation always needs."""
-    scope.require(needs)
-    if isinstance(scope, GuildScope):
-        await enforce_sanctions(scope, operation)
-
-
-async def _check_on_replica(
-    runtime: Runtime,
-    operation: Operation,
-    aggregate_id: int,
-    caller: Principal,
-    params: Params,
-    needs: int,
-) -> None:
-    """Check a call whose aggregate belongs to another process, on this process's copy of the
-    aggregate.
-
-    The owner checks again. This check only avoids storing files for a call without a chance.
-    """
-    aggregate = await _load_aggregate(runtime, operation, aggregate_id)
-    thread_id = _target_thread_id(operation.scope, aggregate, params)
-    if (
-        thread_id
-        and aggregate.snapshot is not None
-        and aggregate.snapshot.thread(thread_id) is None
-    ):
-        # This check must not change the copy, so it looks at an aggregate of its own.
-        snapshot, aggregate = aggregate.snapshot, Aggregate(runtime, aggregate_id)
-        aggregate.snapshot = await runtime.archived_threads.extend_snapshot(snapshot, [thread_id])
-    _authorize(runtime, operation, aggregate, caller, params).require(needs)
-
-
-def _authorize(
-    runtime: Runtime, operation: Operation, aggregate: Aggregate, caller: Principal, params: Params
-) -> Scope:
-    """Return the scope that the operation acts on; raise `ApiError` if the caller may not."""
-    scope: Scope = operation.scope(runtime, aggregate, caller, params)
+def _authorize(call: _Call, aggregate: Aggregate) -> Scope:
+    """Return the handler's scope. Raise `ApiError` if the caller lacks access or permissions."""
+    operation = call.operation
+    scope: Scope = operation.scope(call.runtime, aggregate, call.caller, call.params)
     scope.authorize()
     if operation.needs:
         scope.require(operation.needs)
     return scope
 
 
-async def _run_locked(
-    runtime: Runtime,
-    operation: Operation,
-    aggregate: Aggregate,
-    caller: Principal,
-    params: Params,
-    content: RequestContent,
-    scope: Scope | None,
-) -> object:
-    """Run an operation under its aggregate's lock, then apply its effect on people in voice."""
-    state = aggregate.call_state
-    state.calls += 1
-    try:
-        async with state.lock:
-            version = aggregate.version
-            try:
-                return await _run(runtime, operation, aggregate, caller, params, content, scope)
-            finally:
-                if aggregate.version != version:
-                    reconcile_voice_states(runtime, aggregate)
-    finally:
-        state.calls -= 1
-        aggregate.release_if_idle()
-
-
-async def _run(
-    runtime: Runtime,
-    operation: Operation,
-    aggregate: Aggregate,
-    caller: Principal,
-    params: Params,
-    content: RequestContent,
-    scope: Scope | None,
-) -> object:
+async def _run(call: _Call, aggregate: Aggregate, scope: Scope | None) -> object:
+    """Run the handler. An earlier `scope` is reused only if the aggregate has not changed."""
+    operation, content = call.operation, call.content
     if scope is None or scope.aggregate is not aggregate or scope.version != aggregate.version:
-        scope = _authorize(runtime, operation, aggregate, caller, params)
+        scope = _authorize(call, aggregate)
     if isinstance(scope, GuildScope):
         await enforce_sanctions(scope, operation, content.body)
-        # The first check can wait for SQL, and a ban can commit meanwhile. The second is cached.
+        # A ban can commit while that check waits for SQL. The second check hits the cache.
         if scope.version != aggregate.version:
-            scope = cast("GuildScope", _authorize(runtime, operation, aggregate, caller, params))
+            scope = cast("GuildScope", _authorize(call, aggregate))
             await enforce_sanctions(scope, operation, content.body)
+    reject_unsupported_params(operation.name, content.body)
+
     scope.reason = content.reason
     scope.uploads = content.uploads
-    reject_unsupported_params(operation.name, content.body)
-    kwargs: dict[str, object] = {name: params[name] for name in operation.parameters}
+    arguments: dict[str, object] = {name: call.params[name] for name in operation.parameters}
     if operation.body is not None:
-        kwargs["body"] = content.body
+        arguments["body"] = content.body
     if operation.query is not None:
-        kwargs["query"] = content.query
-    with runtime.load:
+        arguments["query"] = content.query
+    with call.runtime.load:
         try:
-            return await operation.handler(scope, **kwargs)
+            return await operation.handler(scope, **arguments)
         except ApiError:
             await scope.rollback.run()
             raise

@@ -1,4 +1,17 @@
-"""The runtime: all aggregates that a process owns or follows, and the only way to change them."""
+"""The runtime: a process's in-memory state, and the only ways to change it.
+
+State is partitioned into aggregates: one per guild, DM and user. The leader process loads them from
+the metadata store and makes all changes. Workers hold read-only replicas. A change is stored first,
+and then travels as a `Commit` over the bus to `Runtime.receive`, in the leader and workers alike.
+
+Choose the write method by where the data lives:
+
+- `commit`: in SQL and in a snapshot, such as a role. Requires the aggregate's lock.
+- `append`: in the message log, such as a message or a reaction.
+- `save`: in SQL and in the caches, such as a token.
+- `write`: only in SQL.
+- `publish`: only in memory, such as a presence.
+"""
 
 import asyncio
 import logging
@@ -92,24 +105,6 @@ class PendingAppend(Struct, gc=False):
     done: asyncio.Future[None]
 
 
-def _resolve_futures(results: Sequence[tuple[LogEntry, Exception | None]]) -> None:
-    """Give each poster who still waits the outcome of its entry."""
-    for entry, error in results:
-        pending = entry.context
-        assert isinstance(pending, PendingAppend)
-        if pending.done.done():
-            continue
-        if error is None:
-            pending.done.set_result(None)
-        elif isinstance(error, _EXPECTED_ERRORS) and entry.kind is not EntryKind.CREATE:
-            pending.done.set_exception(error)
-        elif isinstance(error, StorageFullError):
-            pending.done.set_exception(error.to_api_error())
-        else:
-            logger.error("log failed channel=%d id=%d", entry.channel_id, entry.id, exc_info=error)
-            pending.done.set_exception(ApiError(STORAGE_FULL))
-
-
 CommitReceiver = Callable[[Aggregate | None, VisibilityIndex | None, Commit], None]
 """Called for each commit with its aggregate, the aggregate's views before the commit, and the
 commit.
@@ -149,40 +144,40 @@ class Runtime:
         self.tasks = tasks
         self.settings = settings or RuntimeSettings()
         self.epoch = epoch
-        self.search = SearchState(search)
-        self.backups = BackupState(backups)
-        self.messages = MessageState()
-        self.operator = OperatorState()
-        self.files = FileState()
-        self.exports = ExportState()
-        self.auth = AuthState()
-        self.voice = VoiceServices()
-        self.notifications = NotificationState()
-        self.mentions = MentionState()
-        self.imports = ImportsRuntime()
-
-        self.job_dispatcher = JobDispatcher()
-
-        self.email = EmailState()
-        """Email that leaves this server."""
-
-        self.alerts = AlertState()
         self.counters = PersistentCounters()
+        self.job_dispatcher = JobDispatcher()
+        self.load = LoadTracker()
+        self.replica_demand = ReplicaDemand()
+
+        # Caches in front of the metadata store (runtime/caches)
         self.users = UserCache(metadata)
         self.tokens = TokenCache(metadata, self.users)
         self.applications = ApplicationCache(metadata)
+        self.archived_threads = ArchivedThreadCache(metadata, tasks, clock, self.publish)
+        self.command_lists = CommandListCache()
+        self.read_states = ReadStateBuffer(metadata, tasks)
         self.relationships = RelationshipCache(metadata)
         self.sanctions = SanctionCache(metadata, cached=self.is_leader)
-        self.read_states = ReadStateBuffer(metadata, tasks)
-        self.interactions = InteractionState(metadata, tasks)
         self.webhooks = WebhookCache(metadata, tasks)
-        self.archived_threads = ArchivedThreadCache(metadata, tasks, clock, self.publish)
+
+        # Feature state (runtime/state). A new lock or queue belongs in its feature's class.
         self.activity = ActivityTracker(clock)
-        self.presence_fanout = PresenceFanout(tasks)
-        self.load = LoadTracker()
-        self.replica_demand = ReplicaDemand()
+        self.alerts = AlertState()
+        self.auth = AuthState()
+        self.backups = BackupState(backups)
         self.claims = ClaimsRuntime()
-        self.command_lists = CommandListCache()
+        self.email = EmailState()
+        self.exports = ExportState()
+        self.files = FileState()
+        self.imports = ImportsRuntime()
+        self.interactions = InteractionState(metadata, tasks)
+        self.mentions = MentionState()
+        self.messages = MessageState()
+        self.notifications = NotificationState()
+        self.operator = OperatorState()
+        self.presence_fanout = PresenceFanout(tasks)
+        self.search = SearchState(search)
+        self.voice = VoiceServices()
 
         self.aggregates: dict[int, Aggregate] = {}
         self.null_aggregate = Aggregate(self, 0)
@@ -201,8 +196,9 @@ class Runtime:
         self._loading: dict[int, asyncio.Future[Aggregate]] = {}
         self._buffered: dict[int, list[Commit]] = {}
         """Commits that arrived while their aggregate was loading."""
-        self._aggregate_ids: dict[int, int] = {}
+        self._aggregate_by_channel: dict[int, int] = {}
         self._version_floor = 0
+        """The first version of a loaded aggregate, so that eviction never rewinds a version."""
         self._commits_ended = False
         bus.subscribe(self.receive)
         if self.is_leader:
@@ -226,26 +222,18 @@ class Runtime:
         If another process owns the aggregate, this is a copy that follows the owner's commits. An
         unknown key gives an aggregate without a snapshot, which is not kept.
         """
+        # Look the aggregate up again after each await: a missed commit may have dropped it.
         while True:
             aggregate = self.aggregates.get(aggregate_id)
-            if (
-                aggregate is not None
-                and aggregate.version == UNCONFIRMED
-                and self.confirm_replica is not None
-            ):
+            if aggregate is None:
+                loaded = await asyncio.shield(self._start_loading(aggregate_id))
+                if loaded.snapshot is None:
+                    return loaded
+            elif aggregate.version == UNCONFIRMED and self.confirm_replica is not None:
                 await self.confirm_replica(aggregate)
-                continue
-            if aggregate is not None:
+            else:
                 aggregate.used_at = self.clock.now()
                 return aggregate
-            loading = self._loading.get(aggregate_id)
-            if loading is None:
-                loading = self.tasks.start(self._load(aggregate_id), name=f"load-{aggregate_id}")
-                self._loading[aggregate_id] = loading
-            aggregate = await asyncio.shield(loading)
-            if aggregate.snapshot is None:
-                return aggregate
-            # Look again: a missed commit may have dropped the copy in the meantime.
 
     async def load_aggregates(self, aggregate_ids: Iterable[int]) -> None:
         """Load aggregates side by side, so that they share statements and frames."""
@@ -256,9 +244,16 @@ class Runtime:
             or self.aggregates[aggregate_id].version == UNCONFIRMED
         ]
         for start in range(0, len(missing), MAX_CONCURRENT_LOADS):
-            await asyncio.gather(
-                *map(self.load_aggregate, missing[start : start + MAX_CONCURRENT_LOADS])
-            )
+            batch = missing[start : start + MAX_CONCURRENT_LOADS]
+            await asyncio.gather(*map(self.load_aggregate, batch))
+
+    def _start_loading(self, aggregate_id: int) -> asyncio.Future[Aggregate]:
+        """Return the task that loads an aggregate. Concurrent callers share it."""
+        task = self._loading.get(aggregate_id)
+        if task is None:
+            task = self.tasks.start(self._load(aggregate_id), name=f"load-{aggregate_id}")
+            self._loading[aggregate_id] = task
+        return task
 
     async def _load(self, aggregate_id: int) -> Aggregate:
         try:
@@ -270,6 +265,7 @@ class Runtime:
                 snapshot = await leader.snapshot(aggregate_id)
             aggregate = Aggregate(self, aggregate_id)
             if snapshot is not None:
+                # All snapshots share one user table, so each user is in memory only once.
                 self.users.loaded.update(snapshot.users)
                 snapshot.users = self.users.loaded
                 aggregate.version = self._version_floor if leader is None else snapshot.n
@@ -296,7 +292,7 @@ class Runtime:
 
         A channel never moves to another aggregate, so the answer is cached for good.
         """
-        aggregate_id = self._aggregate_ids.get(channel_id)
+        aggregate_id = self._aggregate_by_channel.get(channel_id)
         if aggregate_id is None:
             try:
                 aggregate_id = await self.metadata.aggregate_id_of(channel_id)
@@ -306,21 +302,19 @@ class Runtime:
                 if aggregate_id is None:
                     raise
             if aggregate_id is not None:
-                self._aggregate_ids[channel_id] = aggregate_id
+                self._aggregate_by_channel[channel_id] = aggregate_id
         return aggregate_id
 
     def _find_loaded_aggregate_id(self, channel_id: int) -> int | None:
-        for aggregate_id, aggregate in self.aggregates.items():
-            if (
-                aggregate.snapshot is not None
-                and aggregate.snapshot.channel(channel_id) is not None
-            ):
-                return aggregate_id
+        for aggregate in self.aggregates.values():
+            snapshot = aggregate.snapshot
+            if snapshot is not None and snapshot.channel(channel_id) is not None:
+                return aggregate.id
         return None
 
     def cached_aggregate_id_of(self, channel_id: int) -> int | None:
         """Return the cached answer of `aggregate_id_of`."""
-        return self._aggregate_ids.get(channel_id)
+        return self._aggregate_by_channel.get(channel_id)
 
     def evict_idle(self, in_use: Callable[[int], bool]) -> int:
         """Drop aggregates that were unused for half an hour; return their number."""
@@ -335,11 +329,8 @@ class Runtime:
             and not in_use(aggregate_id)
         ]
         for aggregate_id in idle:
-            # An aggregate that is loaded again goes on from here: for followers, numbers never go
-            # back.
-            self._version_floor = max(
-                self._version_floor, self.aggregates.pop(aggregate_id).version
-            )
+            evicted = self.aggregates.pop(aggregate_id)
+            self._version_floor = max(self._version_floor, evicted.version)
         self.null_aggregate.prune(now)
         self.replica_demand.reset()
         return len(idle)
@@ -402,41 +393,31 @@ class Runtime:
         are published as deleted, but their rows stay for an undo.
         """
         if not aggregate.call_state.lock.locked():
-            raise RuntimeError("a commit needs the lock of its home")
+            raise RuntimeError("a commit needs the lock of its aggregate")
         if self._commits_ended:
             raise ApiError(SHUTTING_DOWN, headers={"Retry-After": "1"})
-        # Shielded: if the caller disappears, memory must still follow the disk.
-        exc = await asyncio.shield(
-            self.tasks.start(
-                self._commit(aggregate, save, delete, events, store_only, hide), name="commit"
-            )
-        )
-        if exc is not None:
-            raise exc
+
+        async def store_and_publish() -> ApiError | None:
+            try:
+                await self.write([*save, *store_only], delete)
+            except ApiError as exc:
+                return exc  # Raising would log an expected error as a failed task.
+            removed = [*delete, *hide]
+            all_saved = with_capped_bots(aggregate.snapshot, save, removed)
+            all_events = with_left_threads(aggregate.snapshot, removed, events)
+            self.publish(aggregate, all_saved, removed, all_events)
+            return None
+
+        # Even if the caller is canceled, memory must end up matching the database.
+        error = await asyncio.shield(self.tasks.start(store_and_publish(), name="commit"))
+        if error is not None:
+            raise error
 
     async def end_commits(self, timeout_s: float) -> None:
         """Wait for running commits, and refuse later ones: saved sessions would miss them."""
         self._commits_ended = True
         with suppress(TimeoutError):
             await asyncio.wait_for(self.tasks.wait("commit"), timeout_s)
-
-    async def _commit(
-        self,
-        aggregate: Aggregate,
-        save: Sequence[Entity],
-        delete: Sequence[Entity],
-        events: Sequence[Event],
-        store_only: Sequence[Entity],
-        hide: Sequence[Entity],
-    ) -> ApiError | None:
-        try:
-            await self.write([*save, *store_only], delete)
-        except ApiError as exc:
-            return exc
-        delete = [*delete, *hide]
-        events = with_left_threads(aggregate.snapshot, delete, events)
-        self.publish(aggregate, with_capped_bots(aggregate.snapshot, save, delete), delete, events)
-        return None
 
     async def write(self, save: Sequence[Entity], delete: Sequence[Entity] = ()) -> None:
         """Store objects that no process keeps in memory. Nothing is published; needs no lock.
@@ -474,6 +455,8 @@ class Runtime:
         version = aggregate.version + 1
         self.bus.publish(Commit(aggregate.id, self.epoch, version, save, delete, events))
 
+    # Writing to the message log
+
     def require_log_space(self) -> None:
         """Raise a 503 if the log takes no messages now. Call it before preparing a `append`."""
         try:
@@ -494,19 +477,21 @@ class Runtime:
             self.log.put(entry)
         except StorageFullError as error:
             raise error.to_api_error() from error
-        self.pending_appends += not entry.low_priority
+        if not entry.low_priority:
+            self.pending_appends += 1
         return done
 
     def on_batch_written(self, results: Sequence[tuple[LogEntry, Exception | None]]) -> None:
-        """Publish the events of a batch that the log has written, and wake those who posted it.
-
-        The posters of several entries are woken first, so that their answers do not wait for the
-        deliveries of the whole batch. They run only after all events are in the sessions' queues.
-        """
-        self.pending_appends -= sum([not entry.low_priority for entry, _ in results])
-        for begin in self.before_batch_hooks:
-            begin(results)
-        if is_batch := len(results) > 1:
+        """Publish the events of a durable batch of log entries, and wake their callers."""
+        for entry, _ in results:
+            if not entry.low_priority:
+                self.pending_appends -= 1
+        for before_batch in self.before_batch_hooks:
+            before_batch(results)
+        # Schedule the callers of a larger batch first, so their responses don't wait for the whole
+        # fan-out. They still resume only after every event is in its session's queue.
+        respond_first = len(results) > 1
+        if respond_first:
             _resolve_futures(results)
         try:
             for entry, error in results:
@@ -514,11 +499,13 @@ class Runtime:
                 assert isinstance(pending, PendingAppend)
                 if error is None and pending.events:
                     self.publish(pending.aggregate, events=pending.events)
-            if not is_batch:
+            if not respond_first:
                 _resolve_futures(results)
-        finally:  # Other workers get no commits until the batch has ended.
-            for hook in self.after_batch_hooks:
-                hook()
+        finally:  # Workers receive no commits until these hooks have ended the batch.
+            for after_batch in self.after_batch_hooks:
+                after_batch()
+
+    # Read states
 
     def acknowledge(self, ack: MessageAck) -> None:
         """Tell a user's sessions how far the user has read; store it within two seconds."""
@@ -531,64 +518,98 @@ class Runtime:
         state = ReadState(user_id=user_id, channel_id=channel_id, last_message_id=0)
         await self.write([], [state])
 
-    def clear_caches(self) -> None:
-        """Invalidate the caches that grant access, because a change may have been missed."""
-        self.tokens.clear()
-        self.applications.clear()
-        self.relationships.clear()
+    # Receiving commits
 
     def receive(self, commit: Commit) -> None:
-        """Apply a commit from this or another process: first the snapshot, then the receivers.
+        """Apply a commit from the bus to the caches and the snapshot, then call the receivers.
 
-        All of it happens in one step of the event loop. An `await` here could let a session get an
-        event of a channel that it has just lost.
+        This method must stay synchronous. With an `await` in between, a session could receive an
+        event from a channel that it has just lost access to.
         """
         buffered = self._buffered.get(commit.aggregate_id)
         if buffered is not None:
             buffered.append(commit)
         if commit.unknown_types:
             self.clear_caches()
-        is_presence = commit.is_presence
-        if (commit.save or commit.delete) and not is_presence:
-            self.users.apply_commit(commit)
-            self.tokens.apply_commit(commit)
-            self.applications.apply_commit(commit)
-            self.relationships.apply_commit(commit)
+        if (commit.save or commit.delete) and not commit.is_presence:
+            for cache in (self.users, self.tokens, self.applications, self.relationships):
+                cache.apply_commit(commit)
+
         aggregate = self.aggregates.get(commit.aggregate_id)
-        before = None
-        if aggregate is not None:
-            # The aggregate of a user has no snapshot, so no copy of it can be out of date.
-            is_replica = (
-                buffered is None
-                and aggregate.snapshot is not None
-                and self.placement.leader_for(aggregate.id) is not None
+        if aggregate is None:
+            self._notify_receivers(None, None, commit)
+        elif (
+            buffered is None
+            and aggregate.snapshot is not None  # A user's aggregate has nothing that can go stale.
+            and self.placement.leader_for(aggregate.id) is not None
+        ):
+            self._apply_to_replica(aggregate, commit)
+        else:
+            self._apply(aggregate, commit)
+
+    def clear_caches(self) -> None:
+        """Invalidate the caches that grant access, because a change may have been missed."""
+        self.tokens.clear()
+        self.applications.clear()
+        self.relationships.clear()
+
+    def _apply_to_replica(self, replica: Aggregate, commit: Commit) -> None:
+        expected = replica.version + 1
+        if commit.version < expected:
+            return  # The snapshot already contained this commit when it was loaded.
+        if commit.unknown_types:
+            self._drop_replica(replica, commit.epoch)
+            return
+        if commit.version > expected:
+            logger.warning(
+                "missed commit home=%d n=%d expected=%d", replica.id, commit.version, expected
             )
-            if is_replica and commit.version <= aggregate.version:
-                return  # The snapshot that was loaded has this commit.
-            if is_replica and (commit.unknown_types or commit.version != aggregate.version + 1):
-                # A change was missed. Drop the replica; its sessions have to identify again.
-                if not commit.unknown_types:
-                    logger.warning("missed commit home=%d n=%d expected=%d", aggregate.id, commit.version,
-                                   aggregate.version + 1)  # fmt: skip
-                del self.aggregates[aggregate.id]
-                aggregate = None
-                commit = Commit(commit.aggregate_id, commit.epoch, 0)
-            else:
-                aggregate.version = commit.version
-                if not is_presence:
-                    aggregate.mark_cache_stale()
-                elif is_replica and (known := aggregate.unchanged_presences(commit.save)):
-                    # A new owner has learned what the sessions here know.
-                    commit.events = [event for event in commit.events if event.user_id not in known]
-                before = aggregate.visibility
-                if commit.delete and any(isinstance(entity, Guild) for entity in commit.delete):
-                    # Calls that wait for the lock find no guild any more.
-                    aggregate.snapshot = aggregate.visibility = None
-                    del self.aggregates[aggregate.id]
-                elif aggregate.snapshot is not None and (commit.save or commit.delete):
-                    aggregate.set_snapshot(
-                        apply_commit(aggregate.snapshot, commit),
-                        rebuild=not is_presence and commit.changes_visibility,
-                    )
+            self._drop_replica(replica, commit.epoch)
+            return
+        if commit.is_presence and (unchanged := replica.unchanged_presences(commit.save)):
+            # A new leader republishes presences that this worker's sessions already have.
+            commit.events = [event for event in commit.events if event.user_id not in unchanged]
+        self._apply(replica, commit)
+
+    def _drop_replica(self, replica: Aggregate, epoch: int) -> None:
+        """Discard a stale replica. The empty commit makes its sessions identify again."""
+        del self.aggregates[replica.id]
+        self._notify_receivers(None, None, Commit(replica.id, epoch, 0))
+
+    def _apply(self, aggregate: Aggregate, commit: Commit) -> None:
+        old_visibility = aggregate.visibility
+        aggregate.version = commit.version
+        if not commit.is_presence:
+            aggregate.mark_cache_stale()
+        if commit.delete and any(isinstance(entity, Guild) for entity in commit.delete):
+            # Calls that are queued on the lock still hold this object, and must find it empty.
+            aggregate.snapshot = aggregate.visibility = None
+            del self.aggregates[aggregate.id]
+        elif aggregate.snapshot is not None and (commit.save or commit.delete):
+            rebuild = not commit.is_presence and commit.changes_visibility
+            aggregate.set_snapshot(apply_commit(aggregate.snapshot, commit), rebuild=rebuild)
+        self._notify_receivers(aggregate, old_visibility, commit)
+
+    def _notify_receivers(
+        self, aggregate: Aggregate | None, old_visibility: VisibilityIndex | None, commit: Commit
+    ) -> None:
         for receiver in self.receivers:
-            receiver(aggregate, before, commit)
+            receiver(aggregate, old_visibility, commit)
+
+
+def _resolve_futures(results: Sequence[tuple[LogEntry, Exception | None]]) -> None:
+    """Give each poster who still waits the outcome of its entry."""
+    for entry, error in results:
+        pending = entry.context
+        assert isinstance(pending, PendingAppend)
+        if pending.done.done():
+            continue
+        if error is None:
+            pending.done.set_result(None)
+        elif isinstance(error, _EXPECTED_ERRORS) and entry.kind is not EntryKind.CREATE:
+            pending.done.set_exception(error)
+        elif isinstance(error, StorageFullError):
+            pending.done.set_exception(error.to_api_error())
+        else:
+            logger.error("log failed channel=%d id=%d", entry.channel_id, entry.id, exc_info=error)
+            pending.done.set_exception(ApiError(STORAGE_FULL))

@@ -1,7 +1,19 @@
-"""Keeps the sessions of this process, and hands each commit to those that may know of it."""
+"""The hub: the registry of this process's gateway sessions, and the start of event fan-out.
+
+The runtime passes every commit to `Hub.receive`, which works in three steps:
+
+1. Update access. Sessions join and leave guilds, and move between cohorts (groups of sessions that
+   see the same channels). This comes first, so no event is routed by outdated permissions.
+2. Route the events. `EventRouter` encodes each one once and queues it for its audience.
+3. Wake the `WritePump`, which writes the queues to the sockets in later event loop iterations.
+
+The hub never touches a socket. A session outlives its connection, and keeps collecting events until
+its client resumes or it expires.
+"""
 
 import secrets
 from collections.abc import Callable, Iterable
+from functools import partial
 
 from hearth.core.bots.commands.events import CommandIndexUpdate
 from hearth.core.commits import Commit
@@ -106,14 +118,14 @@ class Hub:
         self.by_user[session.user_id] = (*self.by_user.get(session.user_id, ()), session)
         self.dms.retain(session.user_id)
         entered: list[Aggregate] = []
-        later = dict.fromkeys(joined)
+        deferred = dict.fromkeys(joined)
         for aggregate in aggregates:
             if self.runtime.aggregates.get(aggregate.id) is not aggregate:
-                later[aggregate.id] = None
+                deferred[aggregate.id] = None
             elif aggregate.snapshot is not None and aggregate.snapshot.can_access(session.user_id):
                 self._join_guild(session, aggregate)
                 entered.append(aggregate)
-        for guild_id in later:
+        for guild_id in deferred:
             self.add_to_guild_later(session, guild_id)
         return entered
 
@@ -135,9 +147,7 @@ class Hub:
         self.detached.pop(session, None)
         for guild_id in session.guilds:
             self._leave_guild(session, guild_id)
-        remaining = tuple(
-            [other for other in self.by_user[session.user_id] if other is not session]
-        )
+        remaining = tuple(other for other in self.by_user[session.user_id] if other is not session)
         if remaining:
             self.by_user[session.user_id] = remaining
         else:
@@ -156,14 +166,14 @@ class Hub:
         session.write = None
         session.detached_at = now
         self.detached[session] = True
-        same = [
+        siblings = [
             other
             for other in self.by_user[session.user_id]
             if self.detached.get(other)
             and (other.client, other.shard) == (session.client, session.shard)
         ]
-        same.sort(key=lambda other: other.detached_at)
-        return same[:-MAX_DETACHED]
+        siblings.sort(key=lambda other: other.detached_at)
+        return siblings[:-MAX_DETACHED]
 
     def await_resume(self, session: Session, now: float) -> None:
         """Keep a session whose connection this server has closed. Its client is about to return."""
@@ -187,76 +197,128 @@ class Hub:
     def receive(
         self, aggregate: Aggregate | None, before: VisibilityIndex | None, commit: Commit
     ) -> None:
-        """Handle a commit in one step: first who sees which channels, then the events."""
+        """Update the sessions' access, then queue the commit's events.
+
+        `aggregate` is None if it is not loaded, or if its replica was just dropped as stale.
+        """
         guild = self.guilds.get(commit.aggregate_id)
         if aggregate is None:
-            # This process missed a commit, so what its sessions know may be wrong.
-            lost = (
-                list(guild.sessions()) if guild is not None else self.dms.pop_stale_sessions(commit)
-            )
-            for session in lost:
-                self._invalidate(session)
-            if lost or guild is not None:
-                return
-            if self.dms.follow_new(commit):
-                self._track_recipients(commit, aggregate)
-                self.voice.apply_commit(commit)
+            if self._invalidate_stale_sessions(guild, commit) or self._defer_new_dm(commit):
                 return
         elif guild is None:
             self.dms.flush_buffered(aggregate, commit.version)
+
         events = commit.events
-        if commit.is_presence and guild is not None and not has_presence_listeners(guild):
-            events = ()
-        if (commit.save or commit.delete) and not commit.is_presence:
-            if aggregate is not None and guild is not None:
-                if aggregate.snapshot is not None:
-                    self._update_visibility(aggregate, aggregate.snapshot, guild, commit)
-                    scheduled_events.send_moves(self.router, aggregate, guild, commit)
-                else:
-                    self._delete_guild(aggregate, guild)
-            self._add_new_members(commit)
-            self._track_recipients(commit, aggregate)
-            self.voice.apply_commit(commit)
-            self._apply_token_changes(commit)
-            guild = self.guilds.get(commit.aggregate_id)
+        if commit.is_presence:
+            if guild is not None and not has_presence_listeners(guild):
+                events = ()
+        elif commit.save or commit.delete:
+            self._update_access(aggregate, guild, commit)
+            guild = self.guilds.get(commit.aggregate_id)  # Its last session may have just left.
             if aggregate is not None and _changes_bots(aggregate, commit):
                 events = [*events, CommandIndexUpdate()]
         for event in events:
-            if isinstance(event, VoiceServerUpdate):
-                self.voice.send_to_session(event)
-            elif event.to == "user":
-                self.router.send_to_user(event, aggregate)
-            elif aggregate is None or aggregate.snapshot is None:
-                continue
-            elif aggregate.snapshot.guild is None:
-                self.router.send_to_dm(event, aggregate, aggregate.snapshot)
-            elif guild is not None and isinstance(event, VoiceStateUpdate):
-                self.voice.send_to_guild(event, aggregate, guild)
-            elif guild is not None and isinstance(event, ThreadEvent):
-                self.router.threads.route(event, aggregate, guild)
-            elif guild is not None:
-                self.router.send_to_guild(event, aggregate, guild)
+            self._route(event, aggregate, guild)
         self.subscriptions.apply_commit(commit)
         self.pump.wake()
 
-    def _update_visibility(
-        self, aggregate: Aggregate, snapshot: Snapshot, guild: GuildSessions, commit: Commit
+    def _invalidate_stale_sessions(self, guild: GuildSessions | None, commit: Commit) -> bool:
+        """Invalidate the sessions of a dropped replica. Return False if none depended on it."""
+        stale = self.dms.pop_stale_sessions(commit) if guild is None else list(guild.sessions())
+        for session in stale:
+            self._invalidate(session)
+        return guild is not None or bool(stale)
+
+    def _defer_new_dm(self, commit: Commit) -> bool:
+        """Buffer a commit until its new DM has loaded. Return False for all other commits."""
+        if not self.dms.follow_new(commit):
+            return False
+        self._track_recipients(commit, None)
+        self.voice.apply_commit(commit)
+        return True
+
+    def _route(
+        self, event: Event, aggregate: Aggregate | None, guild: GuildSessions | None
     ) -> None:
-        """Tell each session which channels it gains and loses by a commit."""
+        if isinstance(event, VoiceServerUpdate):
+            self.voice.send_to_session(event)
+        elif event.to == "user":
+            self.router.send_to_user(event, aggregate)
+        elif aggregate is None or aggregate.snapshot is None:
+            return
+        elif aggregate.snapshot.guild is None:
+            self.router.send_to_dm(event, aggregate, aggregate.snapshot)
+        elif guild is None:
+            return  # No member has a session in this process.
+        elif isinstance(event, VoiceStateUpdate):
+            self.voice.send_to_guild(event, aggregate, guild)
+        elif isinstance(event, ThreadEvent):
+            self.router.threads.route(event, aggregate, guild)
+        else:
+            self.router.send_to_guild(event, aggregate, guild)
+
+    # Access changes
+
+    def _update_access(
+        self, aggregate: Aggregate | None, guild: GuildSessions | None, commit: Commit
+    ) -> None:
+        if aggregate is not None and guild is not None:
+            if aggregate.snapshot is None:
+                for session in list(guild.sessions()):
+                    self._remove_from_guild(session, aggregate, "deleted")
+            else:
+                self._remove_former_members(aggregate, commit)
+                self._suspend_stranded_bots(aggregate, aggregate.snapshot, commit)
+                self._update_visibility(aggregate, guild, commit)
+                scheduled_events.send_moves(self.router, aggregate, guild, commit)
+        self._add_new_members(commit)
+        self._track_recipients(commit, aggregate)
+        self.voice.apply_commit(commit)
+        self._apply_token_changes(commit)
+
+    def _remove_former_members(self, aggregate: Aggregate, commit: Commit) -> None:
         for entity in commit.delete:
             if isinstance(entity, Member):
-                for session in self.by_user.get(entity.user_id, ()):
-                    if session.cohort(aggregate.id) is not None:
-                        self._remove_from_guild(
-                            session, aggregate, _removal_reason(entity.user_id, commit)
-                        )
+                for session in self._guild_sessions(entity.user_id, aggregate.id):
+                    reason = _removal_reason(entity.user_id, commit)
+                    self._remove_from_guild(session, aggregate, reason)
+
+    def _remove_from_guild(
+        self, session: Session, aggregate: Aggregate, reason: RemovalReason | None
+    ) -> None:
+        """Send GUILD_DELETE. The reason is a Hearth extension, so bots don't get it."""
+        self._leave_guild(session, aggregate.id)
+        event = GuildDelete(aggregate.id, reason if session.is_user else None)
+        self.router.send_all([session], [event], aggregate)
+
+    def _suspend_stranded_bots(
+        self, aggregate: Aggregate, snapshot: Snapshot, commit: Commit
+    ) -> None:
+        """Hide the guild from capped bots whose sponsor has left."""
         for entity in commit.save:
             if isinstance(entity, Integration) and snapshot.is_stranded(entity.bot_id):
-                self._suspend(entity.bot_id, aggregate)
+                self._suspend_bot(entity.bot_id, aggregate)
             elif isinstance(entity, Member) and snapshot.is_stranded(entity.user_id):
-                self._suspend(entity.user_id, aggregate)
-        assert aggregate.visibility is not None
-        # A session that loses a channel sees the channel's old settings, never the new ones.
+                self._suspend_bot(entity.user_id, aggregate)
+
+    def _suspend_bot(self, bot_id: int, aggregate: Aggregate) -> None:
+        # Report an outage rather than a removal, so that the bot keeps its data for the guild.
+        event = GuildDelete(aggregate.id, away=True)
+        for session in self._guild_sessions(bot_id, aggregate.id):
+            self._leave_guild(session, aggregate.id)
+            self.router.send_all([session], [event], aggregate)
+
+    def _guild_sessions(self, user_id: int, guild_id: int) -> list[Session]:
+        sessions = self.by_user.get(user_id, ())
+        return [session for session in sessions if session.cohort(guild_id) is not None]
+
+    def _update_visibility(
+        self, aggregate: Aggregate, guild: GuildSessions, commit: Commit
+    ) -> None:
+        """Regroup the cohorts, and send each session the channels that it gained or lost."""
+        snapshot, visibility = aggregate.snapshot, aggregate.visibility
+        assert snapshot is not None
+        assert visibility is not None
         previous, guild.last_snapshot = guild.last_snapshot, snapshot
         changed_sessions = [
             session
@@ -267,55 +329,41 @@ class Hub:
         affects_all = commit.changes_visibility
         if not changed_sessions and not affects_all:
             return
+        # Diff the threads before regrouping: only the old cohorts still know the previous roles.
         affected = guild.sessions() if affects_all else changed_sessions
-        thread_changes = diff_private_thread_access(
-            previous, snapshot, aggregate.visibility, affected
-        )
-        for sessions, gained, lost in guild.regroup(
-            aggregate.visibility, snapshot, changed_sessions, affects_all=affects_all
-        ):
-            hidden = sort_lost([previous.channels[channel_id] for channel_id in lost])
-            revealed = sort_gained([snapshot.channels[channel_id] for channel_id in gained])
-            events: list[Event] = [ChannelDelete(channel) for channel in hidden]
-            events += [ChannelCreate(channel) for channel in revealed]
-            if snapshot.voice_states:
-                self.router.send_all(
-                    sessions, voice_state_events(snapshot, lost, gone=True), aggregate
-                )
-            self.router.send_all(sessions, events, aggregate)
-            if gained and snapshot.threads:
-                self.router.threads.sync(sessions, aggregate, gained)
-            scheduled = scheduled_events.visibility_events(snapshot, gained, lost)
-            self.router.send_all(sessions, scheduled, aggregate)
-            if snapshot.voice_states:
-                self.router.send_all(
-                    sessions, voice_state_events(snapshot, gained, gone=False), aggregate
-                )
-        for session, gained, lost in thread_changes:
+        thread_diffs = diff_private_thread_access(previous, snapshot, visibility, affected)
+        diffs = guild.regroup(visibility, snapshot, changed_sessions, affects_all=affects_all)
+        for sessions, gained, lost in diffs:
+            self._send_channel_diff(sessions, aggregate, previous, gained, lost)
+        for session, gained, lost in thread_diffs:
             self.router.threads.send_access_change(session, aggregate, gained, lost)
 
-    def _suspend(self, bot_id: int, aggregate: Aggregate) -> None:
-        """Take a guild from a stranded bot as in an outage, so that the bot keeps its data."""
-        for session in self.by_user.get(bot_id, ()):
-            if session.cohort(aggregate.id) is not None:
-                self._leave_guild(session, aggregate.id)
-                self.router.send_all((session,), (GuildDelete(aggregate.id, away=True),), aggregate)
-
-    def _delete_guild(self, aggregate: Aggregate, guild: GuildSessions) -> None:
-        for session in list(guild.sessions()):
-            self._remove_from_guild(session, aggregate, "deleted")
-
-    def _remove_from_guild(
-        self, session: Session, aggregate: Aggregate, removal: RemovalReason | None
+    def _send_channel_diff(
+        self,
+        sessions: list[Session],
+        aggregate: Aggregate,
+        previous: Snapshot,
+        gained: list[int],
+        lost: list[int],
     ) -> None:
-        """Tell a session that it has lost a guild, and people also why."""
-        self._leave_guild(session, aggregate.id)
-        event = GuildDelete(aggregate.id, removal if session.is_user else None)
-        self.router.send_all((session,), (event,), aggregate)
+        """Present a visibility change as if channels and their contents were deleted or created."""
+        snapshot = aggregate.snapshot
+        assert snapshot is not None
+        send = partial(self.router.send_all, sessions, aggregate=aggregate)
+        # Lost channels come from the previous snapshot, so their new settings don't leak.
+        hidden = sort_lost([previous.channels[channel_id] for channel_id in lost])
+        revealed = sort_gained([snapshot.channels[channel_id] for channel_id in gained])
+        send(voice_state_events(snapshot, lost, gone=True))
+        send([*map(ChannelDelete, hidden), *map(ChannelCreate, revealed)])
+        if gained and snapshot.threads:
+            self.router.threads.sync(sessions, aggregate, gained)
+        send(scheduled_events.visibility_events(snapshot, gained, lost))
+        send(voice_state_events(snapshot, gained, gone=False))
 
     def _track_recipients(self, commit: Commit, aggregate: Aggregate | None) -> None:
         """Note changes of private channels for the copies here, and for sessions about to join."""
-        user_ids = {n.user_id for n in (*commit.save, *commit.delete) if isinstance(n, Recipient)}
+        entities = (*commit.save, *commit.delete)
+        user_ids = {entity.user_id for entity in entities if isinstance(entity, Recipient)}
         self.dms.track_recipients(commit, user_ids)
         if self.pending_sessions:
             snapshot = None if aggregate is None else aggregate.snapshot

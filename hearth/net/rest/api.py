@@ -1,8 +1,15 @@
-"""Turns requests of the API into calls of operations, and their replies into answers."""
+"""The REST API: translates between HTTP requests and operations.
+
+For each request under /api, `HttpApp` calls three methods of `RestApi` in order: `route` finds the
+operation, `call` authenticates the caller and hands over to the dispatcher, and `build_response`
+encodes the result. A request comes either from aiohttp or from the fast path (`FastRequest`).
+
+Routes come from the `@operation` decorators in `hearth/actions`, so a new endpoint needs no code
+here. Permissions and per-route rate limits are checked in `hearth/runtime/dispatch.py`.
+"""
 
 import re
 from collections.abc import Callable, Mapping
-from contextlib import suppress
 from functools import lru_cache, partial
 from typing import Any, get_args
 from urllib.parse import unquote
@@ -42,8 +49,15 @@ from hearth.runtime.scopes import PublicScope
 API_PATH = re.compile(r"/api(?:/v(\d+))?(/.*)$")
 """The paths of the API: the version, if there is one, and the path of the operation."""
 
-ROUTE_CACHE_SIZE, MAX_CACHED_PATH_LENGTH = 512, 108
-"""Number and maximum length of the latest paths whose route is remembered."""
+ROUTE_CACHE_SIZE = 512
+MAX_CACHED_PATH_LENGTH = 108
+"""Longer paths bypass the route cache, which bounds its memory."""
+
+MAX_AUDIT_REASON_LENGTH = 512
+
+_API_VERSIONS = (None, "9", "10")
+_LEGACY_WEBHOOK_VERSIONS = ("6", "7", "8")
+"""Many services have stored webhook URLs with these versions, and Discord still accepts them."""
 
 _HEADER_PARAMS = {
     "agent": "User-Agent",
@@ -56,9 +70,9 @@ _HEADER_PARAMS = {
 }
 """The headers that operations can get as parameters."""
 
-_NEED_GATEWAY_URL = frozenset({"get_gateway", "get_bot_gateway"})
+_GATEWAY_OPERATIONS = frozenset({"get_gateway", "get_bot_gateway"})
 
-_NEED_CLIENT_INFO = "/auth/", "/users/@me", "/applications/"
+_ACCOUNT_PATHS = "/auth/", "/users/@me", "/applications/"
 """Operations that need facts about the client, because they check an identity."""
 
 
@@ -66,7 +80,7 @@ class Route(Struct, frozen=True, gc=False, kw_only=True):
     """Everything that follows from the method and the path of a request."""
 
     operation: Operation
-    values: Mapping[str, str]
+    raw_params: Mapping[str, str]
     """The parameters in the path, as text."""
     params: dict[str, Any] | None
     """The same with their types, or None if one is invalid."""
@@ -101,77 +115,67 @@ class RestApi:
         self._resolve_cached = lru_cache(ROUTE_CACHE_SIZE)(self._resolve)
 
     def route(self, method: str, path: str) -> Route:
-        """Return the route of a path that matches `API_PATH`; raise `ApiError` if it has none."""
-        return (self._resolve_cached if len(path) <= MAX_CACHED_PATH_LENGTH else self._resolve)(
-            method, path
-        )
-
-    def _resolve(self, method: str, full_path: str) -> Route:
-        matched = API_PATH.match(full_path)
-        if matched is None:
-            raise ApiError(ROUTE_NOT_FOUND)
-        version, path = matched.groups()
-        # Many senders have a webhook URL with an old version, which Discord still takes.
-        is_old_webhook = version in ("6", "7", "8") and path.startswith("/webhooks/")
-        if version not in (None, "9", "10") and not is_old_webhook:
-            raise ApiError(INVALID_API_VERSION)
-        operation, values = self._router.find(method, path)
-        params = None
-        with suppress(ApiError):
-            params = parse_path_params(operation, values)
-        kinds = operation.returns, *get_args(operation.returns)
-        is_page = path in DOCUMENT_PATHS or path == oauth.AUTHORIZE_PATH
-        return Route(
-            operation=operation,
-            values=values,
-            params=params,
-            context_params=_context_params_for(operation),
-            is_json=not (
-                is_page or operation.returns is str or FileDownload in kinds or PngImage in kinds
-            ),
-            allows_cors=oauth.allows_cors(operation),
-        )
+        """Return the route for a full request path. Raise `ApiError` if there is none."""
+        if len(path) > MAX_CACHED_PATH_LENGTH:
+            return self._resolve(method, path)
+        return self._resolve_cached(method, path)
 
     async def call(self, request: Request, route: Route) -> OperationResult:
-        """Find the caller, and run the operation. Raises `ApiError`."""
+        """Authenticate the request and run its operation. Raises `ApiError`."""
         operation = route.operation
-        caller = (
-            ANONYMOUS
-            if operation.scope.token_in_path
-            else await self._authenticate(request, operation)
-        )
-        # Only callers with a token learn that an ID is invalid.
-        params = (
-            parse_path_params(operation, route.values) if route.params is None else {**route.params}
-        )
+        if operation.scope.token_in_path:
+            caller = ANONYMOUS  # The scope checks the webhook or interaction token itself.
+        else:
+            caller = await self._authenticate(request, operation)
+        if route.params is None:
+            # Raises the error that `_resolve` deferred, so that a 401 takes precedence over it.
+            params = parse_path_params(operation, route.raw_params)
+        else:
+            params = route.params.copy()  # Cached routes are shared between requests.
         for name in route.context_params:
             params[name] = self._context_param(request, name)
         read = partial(self._read_request, request, operation, caller, params)
         return await dispatch(self._runtime, operation, caller, params, read=read)
 
     def build_response(self, route: Route, result: OperationResult) -> ApiResponse:
-        """Return the answer with a reply that is JSON or empty."""
-        operation, lines = (
-            route.operation,
-            rate_limit_headers(result.limit, self._runtime.clock.wall()),
-        )
+        """Encode a JSON or empty result, with its rate limit headers."""
+        operation = route.operation
+        headers = rate_limit_headers(result.limit, self._runtime.clock.wall())
         if operation.status == 204 or result.value is None:
-            return ApiResponse(204, b"", lines)
-        if "client" in route.context_params:
-            return ApiResponse(200, encode(result.value), oauth.NO_STORE + lines)
-        return ApiResponse(201 if result.created else operation.status, encode(result.value), lines)
+            return ApiResponse(204, b"", headers)
+        body = encode(result.value)
+        if operation.name in oauth.TOKEN_ROUTES:
+            return ApiResponse(200, body, oauth.NO_STORE + headers)
+        return ApiResponse(201 if result.created else operation.status, body, headers)
+
+    def _resolve(self, method: str, full_path: str) -> Route:
+        path = _strip_api_prefix(full_path)
+        operation, raw_params = self._router.find(method, path)
+        try:
+            params = parse_path_params(operation, raw_params)
+        except ApiError:
+            params = None
+        return Route(
+            operation=operation,
+            raw_params=raw_params,
+            params=params,
+            context_params=_context_params_for(operation),
+            is_json=_always_returns_json(operation, path),
+            allows_cors=oauth.allows_cors(operation),
+        )
 
     async def _authenticate(self, request: Request, operation: Operation) -> Principal:
-        token = request.headers.get("Authorization")
-        caller = None if token is None else await self._runtime.tokens.authenticate(token)
-        if caller is None and token is not None and operation.oauth:
-            caller = await oauth.authenticate_header(self._runtime, token)
-        if caller is None:
-            if issubclass(operation.scope, PublicScope):
-                return ANONYMOUS
-            raise ApiError(UNAUTHORIZED)
-        self._count_request(caller)
-        return caller
+        header = request.headers.get("Authorization")
+        if header is not None:
+            caller = await self._runtime.tokens.authenticate(header)
+            if caller is None and operation.oauth:
+                caller = await oauth.authenticate_header(self._runtime, header)
+            if caller is not None:
+                self._count_request(caller)
+                return caller
+        if issubclass(operation.scope, PublicScope):
+            return ANONYMOUS
+        raise ApiError(UNAUTHORIZED)
 
     def _context_param(self, request: Request, name: str) -> str:
         if name == "address":
@@ -189,8 +193,11 @@ class RestApi:
         check: PermissionCheck,
     ) -> RequestContent:
         """Return the content of a request. This is the dispatcher's `Reader`."""
-        runtime, reason = self._runtime, request.headers.get("X-Audit-Log-Reason")
-        content = RequestContent(reason=None if reason is None else _parse_audit_reason(reason))
+        runtime = self._runtime
+        content = RequestContent()
+        reason_header = request.headers.get("X-Audit-Log-Reason")
+        if reason_header:
+            content.reason = _parse_audit_reason(reason_header)
         if operation.query is not None:
             content.query = read_query(request, operation)
         if operation.body is None:
@@ -198,9 +205,9 @@ class RestApi:
         if isinstance(request, FastRequest):
             content.body = read_json(request, operation)
         else:
-            sender = operation.scope.uploader_id(caller, params)
+            uploader_id = operation.scope.uploader_id(caller, params)
             content.body, content.uploads = await read_body(
-                runtime, sender, request, operation, check
+                runtime, uploader_id, request, operation, check
             )
         if runtime.files.presigner is not None:
             await ingest_referenced_uploads(runtime, caller.user_id, content.body)
@@ -212,36 +219,54 @@ class RestApi:
         return content
 
 
-def _context_params_for(operation: Operation) -> tuple[str, ...]:
-    """Return the names of the facts about a request that an operation gets as parameters."""
-    names: list[str] = []
-    if not operation.scope.token_in_path and issubclass(operation.scope, PublicScope):
-        names += ["address", "client"] if operation.name in oauth.TOKEN_ROUTES else ["address"]
-    if operation.op is None and operation.name in _NEED_GATEWAY_URL:
-        names += ["gateway_url"]
-    elif operation.name == "execute_github_compatible_webhook":
-        names += ["event"]
-    elif operation.path.startswith("/console/"):
-        names += ["address", "proof"]
-    elif operation.method != "GET" and operation.path.startswith(_NEED_CLIENT_INFO):
-        names += ["address", "agent", "properties", "language", "fingerprint"]
-    return tuple(dict.fromkeys(names))
-
-
 def header_text(request: Request, name: str) -> str:
     """Return a header as text. Invalid UTF-8 becomes question marks."""
     return request.headers.get(name, "").encode(errors="replace").decode()
 
 
-def _parse_audit_reason(header: str) -> str | None:
-    """Return the text of X-Audit-Log-Reason: percent-encoded UTF-8 with 1 to 512 characters."""
+def _strip_api_prefix(full_path: str) -> str:
+    """Return the path after /api and its version. Raise `ApiError` for an unsupported version."""
+    match = API_PATH.match(full_path)
+    if match is None:
+        raise ApiError(ROUTE_NOT_FOUND)
+    version, path = match.groups()
+    is_legacy_webhook = version in _LEGACY_WEBHOOK_VERSIONS and path.startswith("/webhooks/")
+    if version not in _API_VERSIONS and not is_legacy_webhook:
+        raise ApiError(INVALID_API_VERSION)
+    return path
+
+
+def _always_returns_json(operation: Operation, path: str) -> bool:
+    if path in DOCUMENT_PATHS or path == oauth.AUTHORIZE_PATH or operation.returns is str:
+        return False
+    return_types = (operation.returns, *get_args(operation.returns))
+    return FileDownload not in return_types and PngImage not in return_types
+
+
+def _context_params_for(operation: Operation) -> tuple[str, ...]:
+    """Return the names of the facts about a request that an operation gets as parameters."""
+    names: list[str] = []
+    if not operation.scope.token_in_path and issubclass(operation.scope, PublicScope):
+        names += ["address", "client"] if operation.name in oauth.TOKEN_ROUTES else ["address"]
+    if operation.op is None and operation.name in _GATEWAY_OPERATIONS:
+        names += ["gateway_url"]
+    elif operation.name == "execute_github_compatible_webhook":
+        names += ["event"]
+    elif operation.path.startswith("/console/"):
+        names += ["address", "proof"]
+    elif operation.method != "GET" and operation.path.startswith(_ACCOUNT_PATHS):
+        names += ["address", "agent", "properties", "language", "fingerprint"]
+    return tuple(dict.fromkeys(names))
+
+
+def _parse_audit_reason(header: str) -> str:
+    """Decode a non-empty X-Audit-Log-Reason header, which is percent-encoded UTF-8."""
     try:
         reason = unquote(header, errors="strict").strip()
-        reason.encode()
+        reason.encode()  # Invalid raw bytes arrive as lone surrogates, which fail here.
     except UnicodeError:
         reason = ""
-    if len(reason) > 512 or (header and not reason):
-        raise invalid_form(
-            (("reason",), "BASE_TYPE_BAD_LENGTH", "Must be between 1 and 512 in length.")
-        )
-    return reason or None
+    if not 1 <= len(reason) <= MAX_AUDIT_REASON_LENGTH:
+        message = f"Must be between 1 and {MAX_AUDIT_REASON_LENGTH} in length."
+        raise invalid_form((("reason",), "BASE_TYPE_BAD_LENGTH", message))
+    return reason
