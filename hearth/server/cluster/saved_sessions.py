@@ -6,7 +6,6 @@ the owner's epoch, and commands that write without being an owner delete it.
 """
 
 import logging
-from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
@@ -15,11 +14,9 @@ from hearth.config import Config
 from hearth.core.ports.errors import StorageFullError
 from hearth.net.gateway import saved_sessions
 from hearth.net.gateway.connection import Gateway
+from hearth.server.cluster.ports import ClusterMembership
 from hearth.server.storage.cache import open_cache
 from hearth.store.sql.postgres_claim import SESSIONS_NOTE
-
-if TYPE_CHECKING:
-    from hearth.server.cluster.agent import NodeAgent
 
 logger = logging.getLogger(__name__)
 
@@ -29,7 +26,7 @@ EPOCH_BYTES = 8
 class ClusterSessionStore:
     """The saved sessions of a cluster, as its owner `agent` uses them."""
 
-    def __init__(self, config: Config, agent: "NodeAgent") -> None:
+    def __init__(self, config: Config, agent: ClusterMembership) -> None:
         self._address, self._agent = config.storage.counters, agent
 
     async def save(self, gateway: Gateway) -> None:

@@ -9,7 +9,6 @@ import asyncio
 import logging
 from collections.abc import AsyncGenerator
 from contextlib import asynccontextmanager, suppress
-from typing import TYPE_CHECKING
 
 import msgspec
 from aiohttp import web
@@ -25,13 +24,11 @@ from hearth.net.rest.http_server import ConnectionLimiter, HttpServer
 from hearth.net.rest.https_redirect import handle_acme_challenge, redirect_to_https
 from hearth.net.tls.challenges import AcmeChallenge, ChallengeResponder
 from hearth.net.tls.renewal import FAILURE_FILE
+from hearth.server.cluster.ports import ClusterMembership
 from hearth.server.tls.issuers import ACCOUNT_KEY_FILE, ORDER_TIMEOUT_S
 from hearth.server.tls.plain_http import PlainHttpListeners
 from hearth.util.atomic_write import write_atomically
 from hearth.util.tasks import BackgroundTasks
-
-if TYPE_CHECKING:
-    from hearth.server.cluster.agent import NodeAgent
 
 logger = logging.getLogger(__name__)
 
@@ -58,7 +55,7 @@ class TlsSyncRequest(Struct):
 class NodeTls:
     """The part of one node. It runs in the member, which also has the ports for plain HTTP."""
 
-    def __init__(self, config: Config, agent: "NodeAgent") -> None:
+    def __init__(self, config: Config, agent: ClusterMembership) -> None:
         self._config, self._agent, self._data = config, agent, config.server.data
         self._origin = config.http.public_url or agent.url
         self._challenges = ChallengeResponder(self._data)
