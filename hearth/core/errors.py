@@ -1,4 +1,8 @@
-"""The form of errors and refusals. `core/errors.py` has the errors, and offers these names too."""
+"""The API's error table, and the exception that carries an error to the client.
+
+Codes and messages match Discord's ("Opcodes and status codes"), because client libraries branch on
+the codes and display the messages. `make tables` publishes each error with its remedy.
+"""
 
 from collections.abc import Mapping
 from typing import Any
@@ -47,213 +51,9 @@ class ApiError(Exception):
         return {"message": self.error.text, "code": self.error.code, **self.extra}
 
 
-def form_errors(*problems: tuple[tuple[str | int, ...], str, str]) -> dict[str, Any]:
-    """Return the `errors` of a reply: a tree of keys and indices, with problems under `_errors`.
-
-    Problems are (path, code, message). Several problems of one path are in one list. A problem of
-    a whole list or object hides the problems inside it.
-    """
-    tree: dict[str, Any] = {}
-    for path, code, message in problems:
-        node = tree
-        for key in path:
-            if "_errors" in node or key == "_errors":
-                break
-            node = node.setdefault(_truncate(str(key)), {})
-        else:
-            if "_errors" not in node:
-                node.clear()
-            node.setdefault("_errors", []).append({"code": code, "message": _truncate(message)})
-    return tree
-
-
-def _truncate(text: str) -> str:
-    """Return a text without its middle if it is very long, as when it quotes the request."""
-    return text if len(text) <= 1000 else f"{text[:100]}…{text[-300:]}"
-
-
-# 60xxx: the second factor
-MFA_ENABLED_ALREADY = ErrorSpec(
-    60001,
-    400,
-    "This account is already enrolled in two-factor authentication",
-    "Disable the second factor first, with a code of the old authenticator.",
-)
-MFA_NOT_ENABLED = ErrorSpec(
-    60002,
-    400,
-    "This account is not enrolled in two-factor authentication",
-    "Enable a second factor first.",
-)
-MFA_NEEDED = ErrorSpec(
-    60003,
-    403,
-    "Two factor is required for this operation",
-    "Enable a second factor for your account: the guild requires one from moderators.",
-)
-INVALID_MFA_CODE = ErrorSpec(
-    60008,
-    400,
-    "Invalid two-factor code",
-    "Enter the present code. Each code works only once. Check the clock of your device.",
-)
-INVALID_MFA_TICKET = ErrorSpec(
-    60011,
-    400,
-    "Invalid two-factor auth ticket",
-    "Log in again. A ticket expires after five minutes.",
-)
-
-# 80xxx: friends
-NO_FRIEND_REQUESTS = ErrorSpec(
-    80000,
-    400,
-    "Incoming friend requests disabled.",
-    "The user does not accept your request. Sharing a friend or a guild may help.",
-)
-BOTS_ASK_NOBODY = ErrorSpec(
-    80002, 400, "Bots cannot have incoming friend requests.", "Add the bot to a guild instead."
-)
-NOT_WITH_ONESELF = ErrorSpec(
-    80003, 400, "Cannot send friend request to self.", "Enter somebody else's username."
-)
-NOBODY_NAMED = ErrorSpec(80004, 400, "No users with DiscordTag exist", "Check the username.")
-NOT_FRIENDS = ErrorSpec(
-    80006,
-    400,
-    "You need to be friends in order to make this change.",
-    "Add the user as a friend first.",
-)
-FRIENDS_ALREADY = ErrorSpec(
-    80007,
-    400,
-    "You are already friends with that user.",
-    "Do nothing: the user is already your friend.",
-)
-
-
-NOT_IMPORTED = ErrorSpec(
-    0, 404, "This community was not imported", "Only imported communities have authors to claim."
-)
-UNKNOWN_AUTHOR = ErrorSpec(
-    0, 404, "Unknown Author", "List the imported authors of the community again."
-)
-UNKNOWN_IMPORT = ErrorSpec(
-    0, 404, "Unknown Import", "List the imports again. A check expires after a day."
-)
-UNKNOWN_IMPORT_FILE = ErrorSpec(0, 404, "Unknown Export", "List the import folder again.")
-UNKNOWN_IMPORT_UPLOAD = ErrorSpec(
-    0,
-    404,
-    "Unknown Import Upload",
-    "Begin the upload again. It was deleted, or another node of the cluster has become the owner.",
-)
-NO_ROOM_FOR_UPLOAD = ErrorSpec(
-    990101,
-    400,
-    "The server's disk has too little space for this export",
-    "Free the `missing_bytes`, for example by deleting earlier exports. Then upload again.",
-)
-IMPORT_FILE_IN_USE = ErrorSpec(
-    990102, 400, "An import still reads this export", "Let the import end, or finish it first."
-)
-IMPORT_STEP_IMPOSSIBLE = ErrorSpec(
-    0,
-    400,
-    "The import cannot do this in its present state",
-    "Read the import again. Its `steps` lists what it can do now.",
-)
-IMPORT_RUNNING = ErrorSpec(
-    0,
-    400,
-    "Another import of this community is running",
-    "Wait for the other import, or pause it.",
-)
-TOO_MANY_CHECKS = ErrorSpec(
-    0, 400, "Too many checks are running", "Wait for the earlier checks, or discard them."
-)
-
-
-NOT_AN_OPERATOR = ErrorSpec(
-    990001,
-    403,
-    "Only operators of this server can use the console",
-    "Ask an operator to add you, or run `hearth admin operator add` on the server.",
-)
-CONSOLE_OFF = ErrorSpec(
-    990002,
-    403,
-    "The console is turned off on this server",
-    "Use `hearth admin`, or set `enabled` in the section `[console]` and restart the server.",
-)
-PROOF_NEEDED = ErrorSpec(
-    990003,
-    403,
-    "This change needs a recent proof of who you are",
-    "Get a proof from `POST /console/proof`, and send it in the header `X-Hearth-Proof`.",
-)
-NOT_IN_CONSOLE = ErrorSpec(
-    990004,
-    403,
-    "The console does not offer this",
-    "Use `hearth admin` on the server. The console shows no tokens and no private messages.",
-)
-LAST_OPERATOR = ErrorSpec(
-    990005,
-    400,
-    "The server would have no operator left",
-    "Make another person an operator first.",
-)
-
-# The errors of GIF search and favorites.
-#
-# Provider failures have status 424, because some reverse proxies replace the body of a 502.
-
-
-GIF_SEARCH_DISABLED = ErrorSpec(
-    990201,
-    403,
-    "GIF search is not set up on this server",
-    "Ask the operator to set `api_key` in `[gifs]`, and to turn on link previews.",
-)
-GIF_KEY_REJECTED = ErrorSpec(
-    990202,
-    424,
-    "The GIF provider rejected this server's API key",
-    "Ask the operator to check `provider` and `api_key` in `[gifs]`.",
-)
-GIF_QUOTA_EXCEEDED = ErrorSpec(
-    990203,
-    424,
-    "This server has reached the GIF provider's rate limit",
-    "Try again later. The operator can ask the provider for a production key.",
-)
-GIF_PROVIDER_DOWN = ErrorSpec(990204, 424, "The GIF provider is unreachable", "Try again later.")
-GIF_BAD_RESPONSE = ErrorSpec(
-    990205,
-    424,
-    "The GIF provider sent an unexpected response",
-    "Try again later. If the error persists, ask the operator to update Hearth.",
-)
-UNKNOWN_GIF = ErrorSpec(
-    990206, 404, "Unknown GIF", "Choose another GIF. This one is deleted, or you cannot see it."
-)
-TOO_MANY_FAVORITE_GIFS = ErrorSpec(
-    990207, 400, "Maximum number of favorite GIFs reached", "Remove a favorite first."
-)
-
-# The errors that Hearth answers with, by code. `ERRORS` has all of them.
-#
-# Codes and texts are those of Discord's reference ("Opcodes and status codes"), because libraries
-# act on the codes and show the texts. `remedy` says in `docs/errors.md` what to do.
-
-
 # HTTP errors without a code of Discord's
 UNAUTHORIZED = ErrorSpec(
     0, 401, "401: Unauthorized", "Log in again, and send a valid token in the Authorization header."
-)
-FORBIDDEN = ErrorSpec(
-    0, 403, "403: Forbidden", "Use another kind of account: this operation is not open to yours."
 )
 OAUTH2_REFUSED = ErrorSpec(
     0, 400, "400: Bad Request", "Read `error` and `error_description` (OAuth2)."
@@ -342,7 +142,6 @@ UNKNOWN_OVERWRITE = ErrorSpec(
 UNKNOWN_ROLE = ErrorSpec(
     10011, 404, "Unknown Role", "Check the ID. The role may have been deleted."
 )
-UNKNOWN_TOKEN = ErrorSpec(10012, 404, "Unknown Token", "Do nothing: the token was already revoked.")
 UNKNOWN_USER = ErrorSpec(10013, 404, "Unknown User", "Check the user's ID.")
 UNKNOWN_EMOJI = ErrorSpec(
     10014, 404, "Unknown Emoji", "Check the ID or name. The emoji may have been deleted."
@@ -423,12 +222,6 @@ REGISTRATION_CLOSED = ErrorSpec(
     "Registration is closed",
     "Ask the operator for an invite or an account. `[registration]` in the settings decides "
     "who can register.",
-)
-CHANNEL_WRITE_LIMIT = ErrorSpec(
-    20028,
-    429,
-    "The write action you are performing on the channel has hit the write rate limit",
-    "Wait for `retry_after` seconds, then repeat the request.",
 )
 
 # 30xxx: maximum numbers
@@ -520,12 +313,6 @@ MAX_OVERWRITES = ErrorSpec(
 )
 
 # 40xxx: general refusals
-TOKEN_NEEDED = ErrorSpec(
-    40001,
-    401,
-    "Unauthorized. Provide a valid token and try again",
-    "Log in, and send the token in the Authorization header.",
-)
 BODY_TOO_LARGE = ErrorSpec(
     40005,
     413,
@@ -606,13 +393,6 @@ MISSING_PERMISSIONS = ErrorSpec(
     "overwrite denies it.",
 )
 INVALID_TOKEN = ErrorSpec(50014, 401, "Invalid authentication token provided", "Log in again.")
-TOO_MANY_TO_DELETE = ErrorSpec(
-    50016,
-    400,
-    "Provided too few or too many messages to delete. Must provide at least 2 and fewer than "
-    "100 messages to delete",
-    "Delete 2 to 100 messages in one request.",
-)
 INVALID_LINK = ErrorSpec(
     50020,
     400,
@@ -730,7 +510,64 @@ NO_VOICE_MESSAGES = ErrorSpec(
     "Ask for `SEND_VOICE_MESSAGES` in this channel.",
 )
 
-# 60xxx and 80xxx are in `errors.py`.
+# 60xxx: two-factor authentication
+MFA_ENABLED_ALREADY = ErrorSpec(
+    60001,
+    400,
+    "This account is already enrolled in two-factor authentication",
+    "Disable the second factor first, with a code of the old authenticator.",
+)
+MFA_NOT_ENABLED = ErrorSpec(
+    60002,
+    400,
+    "This account is not enrolled in two-factor authentication",
+    "Enable a second factor first.",
+)
+MFA_NEEDED = ErrorSpec(
+    60003,
+    403,
+    "Two factor is required for this operation",
+    "Enable a second factor for your account: the guild requires one from moderators.",
+)
+INVALID_MFA_CODE = ErrorSpec(
+    60008,
+    400,
+    "Invalid two-factor code",
+    "Enter the present code. Each code works only once. Check the clock of your device.",
+)
+INVALID_MFA_TICKET = ErrorSpec(
+    60011,
+    400,
+    "Invalid two-factor auth ticket",
+    "Log in again. A ticket expires after five minutes.",
+)
+
+# 80xxx: friends
+NO_FRIEND_REQUESTS = ErrorSpec(
+    80000,
+    400,
+    "Incoming friend requests disabled.",
+    "The user does not accept your request. Sharing a friend or a guild may help.",
+)
+BOTS_ASK_NOBODY = ErrorSpec(
+    80002, 400, "Bots cannot have incoming friend requests.", "Add the bot to a guild instead."
+)
+NOT_WITH_ONESELF = ErrorSpec(
+    80003, 400, "Cannot send friend request to self.", "Enter somebody else's username."
+)
+NOBODY_NAMED = ErrorSpec(80004, 400, "No users with DiscordTag exist", "Check the username.")
+NOT_FRIENDS = ErrorSpec(
+    80006,
+    400,
+    "You need to be friends in order to make this change.",
+    "Add the user as a friend first.",
+)
+FRIENDS_ALREADY = ErrorSpec(
+    80007,
+    400,
+    "You are already friends with that user.",
+    "Do nothing: the user is already your friend.",
+)
 
 # 90000 and above: reactions, search, storage, stages and threads
 REACTION_BLOCKED = ErrorSpec(
@@ -814,6 +651,113 @@ POLL_STAYS = ErrorSpec(
 )
 NOT_A_POLL = ErrorSpec(520006, 400, "This message is not a poll", "Check the ID of the message.")
 
+# 9900xx: the console
+NOT_AN_OPERATOR = ErrorSpec(
+    990001,
+    403,
+    "Only operators of this server can use the console",
+    "Ask an operator to add you, or run `hearth admin operator add` on the server.",
+)
+CONSOLE_OFF = ErrorSpec(
+    990002,
+    403,
+    "The console is turned off on this server",
+    "Use `hearth admin`, or set `enabled` in the section `[console]` and restart the server.",
+)
+PROOF_NEEDED = ErrorSpec(
+    990003,
+    403,
+    "This change needs a recent proof of who you are",
+    "Get a proof from `POST /console/proof`, and send it in the header `X-Hearth-Proof`.",
+)
+NOT_IN_CONSOLE = ErrorSpec(
+    990004,
+    403,
+    "The console does not offer this",
+    "Use `hearth admin` on the server. The console shows no tokens and no private messages.",
+)
+LAST_OPERATOR = ErrorSpec(
+    990005,
+    400,
+    "The server would have no operator left",
+    "Make another person an operator first.",
+)
+
+# 9901xx, or no code: imports
+NOT_IMPORTED = ErrorSpec(
+    0, 404, "This community was not imported", "Only imported communities have authors to claim."
+)
+UNKNOWN_AUTHOR = ErrorSpec(
+    0, 404, "Unknown Author", "List the imported authors of the community again."
+)
+UNKNOWN_IMPORT = ErrorSpec(
+    0, 404, "Unknown Import", "List the imports again. A check expires after a day."
+)
+UNKNOWN_IMPORT_FILE = ErrorSpec(0, 404, "Unknown Export", "List the import folder again.")
+UNKNOWN_IMPORT_UPLOAD = ErrorSpec(
+    0,
+    404,
+    "Unknown Import Upload",
+    "Begin the upload again. It was deleted, or another node of the cluster has become the owner.",
+)
+NO_ROOM_FOR_UPLOAD = ErrorSpec(
+    990101,
+    400,
+    "The server's disk has too little space for this export",
+    "Free the `missing_bytes`, for example by deleting earlier exports. Then upload again.",
+)
+IMPORT_FILE_IN_USE = ErrorSpec(
+    990102, 400, "An import still reads this export", "Let the import end, or finish it first."
+)
+IMPORT_STEP_IMPOSSIBLE = ErrorSpec(
+    0,
+    400,
+    "The import cannot do this in its present state",
+    "Read the import again. Its `steps` lists what it can do now.",
+)
+IMPORT_RUNNING = ErrorSpec(
+    0,
+    400,
+    "Another import of this community is running",
+    "Wait for the other import, or pause it.",
+)
+TOO_MANY_CHECKS = ErrorSpec(
+    0, 400, "Too many checks are running", "Wait for the earlier checks, or discard them."
+)
+
+# 9902xx: GIFs. Provider failures use status 424, because some proxies replace the body of a 502.
+GIF_SEARCH_DISABLED = ErrorSpec(
+    990201,
+    403,
+    "GIF search is not set up on this server",
+    "Ask the operator to set `api_key` in `[gifs]`, and to turn on link previews.",
+)
+GIF_KEY_REJECTED = ErrorSpec(
+    990202,
+    424,
+    "The GIF provider rejected this server's API key",
+    "Ask the operator to check `provider` and `api_key` in `[gifs]`.",
+)
+GIF_QUOTA_EXCEEDED = ErrorSpec(
+    990203,
+    424,
+    "This server has reached the GIF provider's rate limit",
+    "Try again later. The operator can ask the provider for a production key.",
+)
+GIF_PROVIDER_DOWN = ErrorSpec(990204, 424, "The GIF provider is unreachable", "Try again later.")
+GIF_BAD_RESPONSE = ErrorSpec(
+    990205,
+    424,
+    "The GIF provider sent an unexpected response",
+    "Try again later. If the error persists, ask the operator to update Hearth.",
+)
+UNKNOWN_GIF = ErrorSpec(
+    990206, 404, "Unknown GIF", "Choose another GIF. This one is deleted, or you cannot see it."
+)
+TOO_MANY_FAVORITE_GIFS = ErrorSpec(
+    990207, 400, "Maximum number of favorite GIFs reached", "Remove a favorite first."
+)
+
 ERRORS: dict[str, ErrorSpec] = {
     value.wire_name or name: value
     for name, value in globals().items()
@@ -849,3 +793,28 @@ def rate_limited(
 ) -> ApiError:
     """Return an error with status 429. `is_global` means the global limit."""
     return ApiError(error, {"retry_after": retry_after, "global": is_global}, headers)
+
+
+def form_errors(*problems: tuple[tuple[str | int, ...], str, str]) -> dict[str, Any]:
+    """Return the `errors` of a reply: a tree of keys and indices, with problems under `_errors`.
+
+    Problems are (path, code, message). Several problems of one path are in one list. A problem of
+    a whole list or object hides the problems inside it.
+    """
+    tree: dict[str, Any] = {}
+    for path, code, message in problems:
+        node = tree
+        for key in path:
+            if "_errors" in node or key == "_errors":
+                break
+            node = node.setdefault(_truncate(str(key)), {})
+        else:
+            if "_errors" not in node:
+                node.clear()
+            node.setdefault("_errors", []).append({"code": code, "message": _truncate(message)})
+    return tree
+
+
+def _truncate(text: str) -> str:
+    """Return a text without its middle if it is very long, as when it quotes the request."""
+    return text if len(text) <= 1000 else f"{text[:100]}…{text[-300:]}"

@@ -1,12 +1,9 @@
 """Partial changes of stored objects, and their form in the audit log."""
 
 from collections.abc import Sequence
-from typing import Any, TypeVar
+from typing import Any
 
-import msgspec
-from msgspec import UNSET, Struct
-
-T = TypeVar("T", bound=Struct)
+from msgspec import Struct
 
 
 class FieldChange(Struct, frozen=True, gc=False):
@@ -29,14 +26,6 @@ class FieldChange(Struct, frozen=True, gc=False):
         if self.new is not None:
             data["new_value"] = self.new
         return data
-
-
-def apply_patch(entity: T, patch: Struct, fields: Sequence[str]) -> T:
-    """Return `entity` with the `fields` of `patch`; UNSET fields keep their value."""
-    values = {name: getattr(patch, name) for name in fields}
-    return msgspec.structs.replace(
-        entity, **{name: value for name, value in values.items() if value is not UNSET}
-    )
 
 
 def diff_fields(

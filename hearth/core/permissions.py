@@ -548,9 +548,8 @@ def explain_access(
         lines.insert(0, f"no role of {name} allows {_format_bits(permission)}")
     is_allowed = has_permission(snapshot, member, channel, permission, wall_ms)
     if not is_allowed and bits & permission == permission:
-        lines.append(
-            f"CONNECT is missing, and required here for {_format_bits(permission & MESSAGE_PERMISSIONS)}"
-        )
+        blocked = _format_bits(permission & MESSAGE_PERMISSIONS)
+        lines.append(f"CONNECT is missing, and required here for {blocked}")
     lines.append(
         f"{name} {'has' if is_allowed else 'does not have'} {_format_bits(permission)} {location}"
     )

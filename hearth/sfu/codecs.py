@@ -80,7 +80,7 @@ def renumber_vp8(payload: bytes, info: PayloadInfo, picture: int, level: int) ->
     return bytes(result)
 
 
-_SPS, _IDR = 7, 5
+_SPS = 7
 _STAP_A, _FU_A = 24, 28
 
 

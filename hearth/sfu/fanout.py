@@ -91,8 +91,6 @@ class BatchSender:
         self.sent = 0
         self.dropped = 0
         """Packets that the kernel rejected because its buffer was full."""
-        self.encrypt_failures = 0
-        """Packets that libsrtp refused to encrypt."""
         self._arena: Any = ffi.new("char[]", MAX_TARGETS * _MAX_STRIDE + 64)
         self.bytes: Any = ffi.buffer(self._arena)
         self.lengths: Any = ffi.new("int[]", MAX_TARGETS)
@@ -218,7 +216,6 @@ class Fanout:
         for number, target in enumerate(self._targets):
             sealed = protect_packet(sender, target.srtp, head + target.template + tail)
             if sealed is None:
-                sender.encrypt_failures += 1
                 continue
             sender.set_parts(_MAX_STRIDE, len(sealed))
             sender.bytes[number * _MAX_STRIDE : number * _MAX_STRIDE + len(sealed)] = sealed

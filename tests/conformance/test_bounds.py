@@ -100,7 +100,6 @@ def test_every_field_can_be_a_number(embeds):
 def test_only_the_callers_own_credentials_cause_401():
     assert {name for name, error in ERRORS.items() if error.status == 401} == {
         "UNAUTHORIZED",
-        "TOKEN_NEEDED",
         "INVALID_TOKEN",
         "INVALID_CLIENT",
         "INVALID_WEBHOOK_TOKEN",

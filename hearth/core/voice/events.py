@@ -21,6 +21,9 @@ from hearth.core.voice.models import (
 from hearth.core.voice.soundboard import Sound, sound_object
 from hearth.core.wire_names import wire_name
 
+DEFAULT_REGION = "hearth"
+"""The voice region of one machine, and of nodes that name none."""
+
 
 @event("VOICE_STATE_UPDATE", intent=Intent.GUILD_VOICE_STATES, to="channel")
 @wire_name("VoiceStateUpdate")
@@ -197,8 +200,7 @@ class CallDelete(_CallEvent):
         return {"channel_id": str(self.call.channel_id)}
 
 
-DEFAULT_REGION = "hearth"
-"""The voice region of one machine, and of nodes that name none."""
+# Soundboard
 
 
 @event("GUILD_SOUNDBOARD_SOUND_CREATE", intent=Intent.GUILD_EXPRESSIONS)

@@ -25,7 +25,8 @@ def expiry_text(not_after: datetime | None, wall: float) -> str | None:
     """
     if not_after is None or not_after.timestamp() >= wall + EXPIRY_WARNING_DAYS * _DAY_S:
         return None
-    return f"The certificate {'expires' if not_after.timestamp() > wall else 'expired'} on {not_after.date()}."
+    verb = "expires" if not_after.timestamp() > wall else "expired"
+    return f"The certificate {verb} on {not_after.date()}."
 
 
 class CertificateError(Exception):

@@ -112,9 +112,12 @@ class ReplicaSync:
         self._finishing = runtime.tasks.start(self._finish(later), name="copies")
         logger.info(
             "new owner homes=%d differing=%d missed=%d sessions=%d seconds=%.2f",
-            len(aggregates), [*versions.values()].count(None), len(gap.missed), len(gateway.sessions),
+            len(aggregates),
+            [*versions.values()].count(None),
+            len(gap.missed),
+            len(gateway.sessions),
             time.monotonic() - started_at,
-        )  # fmt: skip
+        )
 
     # While commits wait
 
