@@ -75,8 +75,8 @@ APPLICATIONS_CLOSED = ErrorSpec(
     0, 403, "You cannot create applications here", "Ask the operator to create a bot for you."
 )
 UNKNOWN_RULE = ErrorSpec(0, 404, "Unknown Automod Rule", "Check the ID. The rule may be deleted.")
-UNKNOWN_CASE = ErrorSpec(0, 404, "Unknown Report or Appeal", "Read the queue again.")
-CASE_DECIDED = ErrorSpec(0, 400, "This was already decided", "Read the queue again.")
+UNKNOWN_CASE = ErrorSpec(0, 404, "Unknown Report or Appeal", "Reload the queue.")
+CASE_DECIDED = ErrorSpec(0, 400, "This was already decided", "Reload the queue.")
 NO_APPEAL = ErrorSpec(0, 400, "You have already appealed", "After a denial, wait for 30 days.")
 MAX_APPLICATIONS = ErrorSpec(
     0, 400, "Maximum number of applications reached", "Delete an application first."
@@ -150,7 +150,7 @@ UNKNOWN_WEBHOOK = ErrorSpec(
     10015,
     404,
     "Unknown Webhook",
-    "Create a new one: it was deleted. Answer an interaction before you send follow-ups.",
+    "Create a new one: it was deleted. Respond to an interaction before you send follow-ups.",
 )
 UNKNOWN_BAN = ErrorSpec(
     10026, 404, "Unknown Ban", "Check the user's ID. The user is not banned from this guild."
@@ -170,7 +170,7 @@ UNKNOWN_INTERACTION = ErrorSpec(
     10062,
     404,
     "Unknown Interaction",
-    "Send the first answer within 3 seconds. If the work takes longer, defer the answer.",
+    "Respond within 3 seconds. If the work takes longer, send a deferred response.",
 )
 UNKNOWN_APPLICATION_COMMAND = ErrorSpec(
     10063, 404, "Unknown Application Command", "Check the ID. The command may have been deleted."
@@ -199,10 +199,10 @@ UNKNOWN_INVITE_TARGETS = ErrorSpec(
 
 # 20xxx: accounts and slow mode
 USERS_ONLY = ErrorSpec(
-    20001, 403, "Bots cannot use this endpoint", "Use a person's token, not a bot's."
+    20001, 403, "Bots cannot use this endpoint", "Use a user token, not a bot token."
 )
 BOTS_ONLY = ErrorSpec(
-    20002, 403, "Only bots can use this endpoint", "Use a bot's token, not a person's."
+    20002, 403, "Only bots can use this endpoint", "Use a bot token, not a user token."
 )
 ACCOUNT_DISABLED = ErrorSpec(
     20013,
@@ -244,7 +244,7 @@ MAX_PINS = ErrorSpec(
     "Unpin a message first.",
 )
 MAX_RECIPIENTS = ErrorSpec(
-    30004, 400, "Maximum number of recipients reached (10)", "Remove somebody from the group first."
+    30004, 400, "Maximum number of recipients reached (10)", "Remove a recipient first."
 )
 MAX_ROLES = ErrorSpec(
     30005, 400, "Maximum number of guild roles reached (250)", "Delete a role first."
@@ -418,7 +418,7 @@ INVALID_WEBHOOK_TOKEN = ErrorSpec(
     50027,
     401,
     "Invalid Webhook Token",
-    "Ask for the present address. The token of an interaction lasts 15 minutes.",
+    "Ask for the current webhook URL. Interaction tokens expire after 15 minutes.",
 )
 INVALID_ROLE = ErrorSpec(
     50028,
@@ -449,7 +449,10 @@ INVALID_GUILD = ErrorSpec(
     50055, 400, "Invalid Guild", "Transfer the guild to another member before you leave it."
 )
 INVALID_MESSAGE_TYPE = ErrorSpec(
-    50068, 400, "Invalid message type", "Forwards cannot be edited. Publish no polls or copies."
+    50068,
+    400,
+    "Invalid message type",
+    "Forwards cannot be edited. Polls and crossposts cannot be published.",
 )
 CANNOT_DELETE_CHANNEL = ErrorSpec(
     50074,
@@ -533,7 +536,7 @@ INVALID_MFA_CODE = ErrorSpec(
     60008,
     400,
     "Invalid two-factor code",
-    "Enter the present code. Each code works only once. Check the clock of your device.",
+    "Enter the current code. Each code works only once. Check your device's clock.",
 )
 INVALID_MFA_TICKET = ErrorSpec(
     60011,
@@ -553,7 +556,7 @@ BOTS_ASK_NOBODY = ErrorSpec(
     80002, 400, "Bots cannot have incoming friend requests.", "Add the bot to a guild instead."
 )
 NOT_WITH_ONESELF = ErrorSpec(
-    80003, 400, "Cannot send friend request to self.", "Enter somebody else's username."
+    80003, 400, "Cannot send friend request to self.", "Enter another user's username."
 )
 NOBODY_NAMED = ErrorSpec(80004, 400, "No users with DiscordTag exist", "Check the username.")
 NOT_FRIENDS = ErrorSpec(
@@ -583,7 +586,7 @@ STORAGE_FULL = ErrorSpec(
     130000,
     503,
     "API resource is currently overloaded. Try again a little later",
-    "Try again after `retry_after` seconds, if the reply has them. Otherwise, ask the operator to "
+    "Try again after `retry_after` seconds, if the response says. Otherwise, ask the operator to "
     "free disk space: the server's disk is almost full.",
 )
 STAGE_OPEN = ErrorSpec(
@@ -680,7 +683,7 @@ LAST_OPERATOR = ErrorSpec(
     990005,
     400,
     "The server would have no operator left",
-    "Make another person an operator first.",
+    "Make another user an operator first.",
 )
 
 # 9901xx, or no code: imports
@@ -698,7 +701,7 @@ UNKNOWN_IMPORT_UPLOAD = ErrorSpec(
     0,
     404,
     "Unknown Import Upload",
-    "Begin the upload again. It was deleted, or another node of the cluster has become the owner.",
+    "Restart the upload. It was deleted, or the cluster has a new leader.",
 )
 NO_ROOM_FOR_UPLOAD = ErrorSpec(
     990101,

@@ -80,7 +80,7 @@ def reject_unsupported_params(operation: str, body: Struct | None) -> None:
             (
                 tuple(row.parameter.split(".")),
                 "NOT_SUPPORTED_YET",
-                f"Hearth does not take this yet: {row.why}.",
+                f"Hearth does not support this yet: {row.why}.",
             )
             for row in used
             if row.error is error

@@ -52,7 +52,7 @@ class MediaWorker:
             await self._execute(request)
         except Exception as error:
             if not isinstance(error, ValueError):
-                logger.exception("order failed order=%s", type(request).__name__)
+                logger.exception("control request failed order=%s", type(request).__name__)
             if isinstance(request, control.Expect | control.Select | control.Offer | control.Check):
                 reason = str(error) if isinstance(error, ValueError) else "It failed."
                 self.send(control.Answer(request.ask, reason, refused=True))
@@ -198,7 +198,7 @@ async def serve(
     try:
         begin = control.REQUEST_DECODER.decode(await control.read_message(reader))
         if not isinstance(begin, control.Begin):
-            raise ValueError("The first order is no Begin.")
+            raise ValueError("The first request must be Begin.")
         logging.getLogger("hearth").setLevel(begin.level)
         configure(worker.sfu, udp, begin.settings)
         # Load the WebRTC libraries now: the process was started because somebody is joining.
@@ -212,7 +212,7 @@ async def serve(
     except (EOFError, ConnectionError):
         pass
     except (msgspec.DecodeError, ValueError):
-        logger.exception("invalid order")
+        logger.exception("invalid control request")
     finally:
         if heartbeat is not None:
             heartbeat.cancel()

@@ -101,7 +101,7 @@ class Metrics:
                 f"{name}{{{labels}}} {_format_number(each)}" for labels, each in values().items()
             ]
         name = "hearth_commit_messages"
-        lines += _header(name, "histogram", "Changes to messages in one commit of the log.")
+        lines += _header(name, "histogram", "Entries per message log commit.")
         lines += self.commits.lines(name)
         operations = sorted(self._operations.items())
         name = "hearth_requests_total"
@@ -110,7 +110,7 @@ class Metrics:
             for status, count in sorted(stats.statuses.items()):
                 lines.append(f'{name}{{operation="{operation}",status="{status}"}} {count}')
         name = "hearth_request_seconds"
-        lines += _header(name, "histogram", "Time from a request's head to its answer.")
+        lines += _header(name, "histogram", "Request latency, from headers to response.")
         for operation, stats in operations:
             lines += stats.seconds.lines(name, f'operation="{operation}"')
         return "\n".join(lines) + "\n"

@@ -47,7 +47,7 @@ class ClusterStatus(Struct, frozen=True):
     owner: str | None
     """The address of the owner, or None."""
     epoch: int
-    """The number of owners so far."""
+    """Number of leader elections so far."""
     since: int
     """When the owner began, in Unix seconds."""
     ahead_s: float

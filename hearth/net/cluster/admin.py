@@ -40,13 +40,13 @@ class AdminForwarder:
             if leader is not None and (response := await self._forward(leader, raw, uid)):
                 return response
             await asyncio.sleep(RETRY_DELAY_S)
-        return _error("This node reaches no owner. `hearth doctor cluster` says why.")
+        return _error("This node cannot reach the leader. Run `hearth doctor cluster`.")
 
     async def _forward(self, leader: Node, raw: bytes, uid: int) -> bytes:
         """Return the answer of another node, or nothing if it has not run the call."""
         with suppress(msgspec.DecodeError, UnicodeError):  # The owner explains the error.
             if msgspec.json.decode(raw, type=AdminRequest).operation in LEADER_DISK_OPERATIONS:
-                return _error(f"This command writes to the owner's disk. Run it on {leader.name}.")
+                return _error(f"This command writes to the leader's disk. Run it on {leader.name}.")
         request = asyncio.ensure_future(
             self._services.request(leader.address, SERVICE, uid.to_bytes(4) + raw)
         )
@@ -56,7 +56,7 @@ class AdminForwarder:
         try:
             return await asyncio.wait_for(request, RETRY_DELAY_S)
         except (PeerClosedError, TimeoutError):
-            return _error("The owner stopped before it answered.")
+            return _error("The leader stopped before it responded.")
         except OSError:
             return b""
 

@@ -163,7 +163,7 @@ class Ownership:
         if owner != self.owners.get(place.slot):
             self.owners[place.slot] = owner
             shown = "none" if address is None else f"{address.host}:{address.port}"
-            logger.info("owner slot=%d epoch=%d node=%s", place.slot, place.epoch, shown)
+            logger.info("leader slot=%d epoch=%d node=%s", place.slot, place.epoch, shown)
             self._changed(owner)
 
     def _present(self, lease: Lease) -> list[NodeAddress]:

@@ -192,7 +192,7 @@ class ClusterLeaderClient(LeaderClient):
         if response is None:
             if not self._warned:
                 self._warned = True
-                logger.warning("this node waits until a node of its version is the owner")
+                logger.warning("waiting for a leader that runs this node's version")
             await asyncio.sleep(POLL_INTERVAL_S)
             raise PeerClosedError
         self._join_response, self._epoch = response, response.position.epoch

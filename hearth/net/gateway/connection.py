@@ -464,7 +464,7 @@ class GatewayConnection(WebSocketConnection):
                 shard = request.shard[0] if request.shard is not None else 0
                 await dispatch(runtime, OPERATIONS["start_session"], caller, {"shard": shard})
             except ApiError as exc:
-                logger.info("identify refused user=%d code=%d", caller.user_id, exc.error.code)
+                logger.info("identify rejected user=%d code=%d", caller.user_id, exc.error.code)
                 log_api_error(runtime, caller.user_id, "gateway", "identify", exc)
                 if not self.transport.is_closing():
                     self.protocol.restart()

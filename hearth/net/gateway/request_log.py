@@ -67,7 +67,7 @@ def record_ignored_member_request(runtime: Runtime, bot_id: int) -> None:
         bot_id,
         "gateway",
         "request_guild_members",
-        reason="The bot got no answer, because its session lacks an intent.",
+        reason="The bot got no response, because its session lacks an intent.",
         remedy="Connect with the intent `GUILD_MEMBERS` to request all members.",
     )
 

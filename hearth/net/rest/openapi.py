@@ -27,10 +27,10 @@ A chat server with version 10 of Discord's HTTP API and Gateway. Names, paths, f
 codes are Discord's.
 
 Send bodies as JSON. Urlencoded and multipart forms work as well; a multipart form has its JSON in
-`payload_json`. IDs and permissions are decimal strings in replies, and can be numbers in requests.
-Unknown keys are ignored. Parameters that Hearth does not support yet are refused with code 40006.
+`payload_json`. IDs and permissions are decimal strings in responses. Requests may use numbers.
+Unknown keys are ignored. Parameters that Hearth does not support yet are rejected with code 40006.
 
-Each reply has the caller's rate limit in its `X-RateLimit-*` headers. A caller can make 50 requests
+Responses report the rate limit in `X-RateLimit-*` headers. Each caller can make 50 requests
 a second in total."""
 
 REASON_HEADER: Json = {
@@ -115,7 +115,7 @@ def build_document() -> Json:
                     "type": "apiKey",
                     "in": "header",
                     "name": "Authorization",
-                    "description": "The token of a person, from `login`.",
+                    "description": "A user token, from `login`.",
                 },
                 "Bot": {
                     "type": "apiKey",
@@ -223,7 +223,7 @@ def _responses(operation: Operation, schemas: SchemaBuilder) -> Json:
     elif operation.returns is not NoneType:
         schema = schemas.response_schema(operation.response_type)
         success |= {
-            "description": "The reply.",
+            "description": "The response.",
             "content": {"application/json": {"schema": schema}},
         }
     possible = {400, 403, 404, 429, 503}
@@ -306,7 +306,7 @@ def _error_schemas() -> Json:
         },
         "NotReady": {
             "title": "NotReady",
-            "description": "The answer is not ready yet.",
+            "description": "The result is not ready yet.",
             "type": "object",
             "properties": common
             | {
@@ -317,7 +317,7 @@ def _error_schemas() -> Json:
         },
         "Wait": {
             "title": "Wait",
-            "description": "An error that ends after some time.",
+            "description": "A rate limit error.",
             "type": "object",
             "properties": common
             | {

@@ -128,7 +128,7 @@ def _operation(operation: Json, schemas: Json) -> str:
             html = [_describe_type(each.get("schema", {})) for each in content.values()] or [
                 "no body"
             ]
-            parts.append(f"<p>Reply {status}: {', '.join(html)}</p>")
+            parts.append(f"<p>Response {status}: {', '.join(html)}</p>")
     return f'<article id="{name}">{"".join(parts)}</article>'
 
 

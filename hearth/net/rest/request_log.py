@@ -17,7 +17,7 @@ from hearth.net.rest.oauth import authenticate_header
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
 
-_NO_BEARER = "Use the bot's token: this route does not take the access tokens of OAuth2."
+_NO_BEARER = "Use the bot's token: this route does not accept OAuth2 access tokens."
 
 _SAFE_SEGMENT = re.compile(r"\d{1,20}|@?[a-z][a-z0-9_-]{0,31}|", re.ASCII)
 """Parts of a path that are IDs or words of the API. Tokens are longer."""

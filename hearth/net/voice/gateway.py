@@ -128,7 +128,9 @@ class VoiceGateway:
         try:
             result = await dispatch(self.runtime, OPERATIONS["enter_voice"], SYSTEM, params, token)
         except ApiError as exc:
-            logger.info("voice refused user=%d code=%d", request.user_id, exc.error.code)
+            logger.info(
+                "voice connection rejected user=%d code=%d", request.user_id, exc.error.code
+            )
             return None
         media = await self._ensure_media()
         if self._wait_synced is not None:

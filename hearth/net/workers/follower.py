@@ -145,7 +145,7 @@ class LeaderClient:
                 self._connection.abort()
                 if self._resync is None:  # The start fails, and the launcher notices that.
                     raise
-                logger.exception("owner not reached worker=%d", self.number)
+                logger.exception("leader not reached worker=%d", self.number)
                 delay_s = ERROR_DELAY_S
             await asyncio.sleep(delay_s)
 
@@ -537,7 +537,7 @@ class LeaderClient:
             await asyncio.wait((self._resync_task,))
             done, self._resync_task = self._resync_task, None
             if not done.cancelled() and (error := done.exception()) is not None:
-                logger.error("copies not compared worker=%d", self.number, exc_info=error)
+                logger.error("replica resync failed worker=%d", self.number, exc_info=error)
                 await asyncio.sleep(ERROR_DELAY_S)
                 self._connection.abort()
         self._task = None

@@ -428,7 +428,7 @@ class Leader:
             connection.send(FrameKind.FAILED, b"", number)
         except Exception:
             logger.exception(
-                "worker's question failed worker=%d kind=%s", connection.worker, kind.name
+                "worker request failed worker=%d kind=%s", connection.worker, kind.name
             )
             connection.send(FrameKind.FAILED, b"", number)
         else:

@@ -111,7 +111,7 @@ class ReplicaSync:
         ]
         self._finishing = runtime.tasks.start(self._finish(later), name="copies")
         logger.info(
-            "new owner homes=%d differing=%d missed=%d sessions=%d seconds=%.2f",
+            "new leader homes=%d differing=%d missed=%d sessions=%d seconds=%.2f",
             len(aggregates),
             [*versions.values()].count(None),
             len(gap.missed),
@@ -210,7 +210,7 @@ class ReplicaSync:
             _adopt_thread_state(aggregate.snapshot, loaded.counts, {})
             self._keep_or_drop(aggregate, loaded.n)
         else:
-            logger.info("copy differs home=%d", aggregate.id)
+            logger.info("replica differs home=%d", aggregate.id)
             self._keep_or_drop(aggregate, None)
 
     def _handle_unknown_types(self, commit: Commit) -> None:

@@ -191,7 +191,7 @@ class NodeAgent:
         if self.tls is not None:
             await self.tls.on_elected()
         self.leadership = leadership
-        logger.info("this node is the owner now epoch=%d", leadership.epoch)
+        logger.info("this node is the leader now epoch=%d", leadership.epoch)
 
     def has_lease(self) -> bool:
         """Return whether the lease of this node is valid. Every thread may ask."""
@@ -517,11 +517,11 @@ class NodeAgent:
                 )
 
     def _restart(self, reason: str) -> NoReturn:
-        logger.error("this node starts again reason=%s", reason)
+        logger.error("this node is restarting reason=%s", reason)
         os._exit(EXIT_LEASE_LOST)
 
     def _exit(self, reason: str) -> None:
-        logger.error("this node ends reason=%s", reason)
+        logger.error("this node is exiting reason=%s", reason)
         os._exit(1)
 
     async def _build_status(self) -> ClusterStatus:

@@ -76,7 +76,7 @@ class NodeJobs:
         live.hooks.append(self._follow)
         line.on_job, line.rules = self._accept, self._shown_rules
         metrics.register_labeled(
-            "hearth_cluster_jobs_total", "counter", "Jobs that this node has done for the owner.",
+            "hearth_cluster_jobs_total", "counter", "Jobs this node has run for the leader.",
             lambda: {f'job="{name}"': count for name, count in self._done.items()},
         )  # fmt: skip
 

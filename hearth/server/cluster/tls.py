@@ -135,7 +135,7 @@ class NodeTls:
                         address, NAME, msgspec.msgpack.encode(request)
                     )
             except OSError:
-                logger.warning("node not told of the certificate node=%s", address.host)
+                logger.warning("certificate sync failed node=%s", address.host)
 
         await asyncio.gather(*map(send, await self._agent.peer_addresses()))
 

@@ -152,11 +152,11 @@ async def _hand_over_sessions(services: WorkerServices, leader: ClusterLeaderCli
 def _register_metrics(metrics: Metrics, leader: ClusterLeaderClient) -> None:
     """Show the place of this node in the cluster."""
     discovery = leader.discovery
-    metrics.register("hearth_cluster_epoch", "gauge", "The number of owners so far.",
+    metrics.register("hearth_cluster_epoch", "gauge", "Number of leader elections so far.",
                  lambda: discovery.view.epoch)  # fmt: skip
-    metrics.register("hearth_cluster_owner", "gauge", "1 if this node is the owner.",
+    metrics.register("hearth_cluster_owner", "gauge", "1 if this node is the leader.",
                  lambda: int(discovery.view.owner == leader.join_request.address))  # fmt: skip
-    metrics.register("hearth_cluster_linked", "gauge", "1 if this node reaches the owner.",
+    metrics.register("hearth_cluster_linked", "gauge", "1 if this node is connected to the leader.",
                  lambda: int(leader.lag_s is not None))  # fmt: skip
-    metrics.register("hearth_cluster_lag_seconds", "gauge", "The time of the owner's last answer.",
+    metrics.register("hearth_cluster_lag_seconds", "gauge", "Latest round-trip time to the leader.",
                  lambda: leader.lag_s or 0.0)  # fmt: skip

@@ -190,10 +190,10 @@ async def test_a_node_that_hangs_is_replaced(nodes: list[Node]) -> None:
     export = await wait_for_export(talk.ann)
     await wait_until(lambda: all(has_indexed(node, "heron") for node in nodes))
     hung = await wait_for_leader(nodes)
-    starts = hung.log.read_text().count("this node starts again")
+    starts = hung.log.read_text().count("this node is restarting")
     hung.hang()
     await talk.say("three")
-    await wait_until(lambda: hung.log.read_text().count("this node starts again") > starts)
+    await wait_until(lambda: hung.log.read_text().count("this node is restarting") > starts)
     await wait_connected(nodes)
     for node in nodes:
         assert b"heron two" in await download_export(talk.ann, node, export)
@@ -402,7 +402,7 @@ async def test_an_earlier_version_neither_joins_nor_takes_over(
         words = "cluster", "--data", others[0].data
         shown = await asyncio.to_thread(hearth, *words, **others[0].env)
         assert "cannot take over: a newer version of Hearth" in shown.stdout
-        assert not any("is the owner now" in each for each in logs())
+        assert not any("is the leader now" in each for each in logs())
     finally:
         run("DELETE FROM _sqlite_migrations WHERE id = 9999")
     await wait_for_leader(others)

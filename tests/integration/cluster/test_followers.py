@@ -364,7 +364,7 @@ async def test_a_worker_waits_for_a_leader_that_has_its_migrations(
     group: InProcessCluster, caplog: pytest.LogCaptureFixture
 ) -> None:
     starting = asyncio.create_task(group.follower(migrations=2))
-    await wait_until(lambda: "a node of its version" in caplog.text)
+    await wait_until(lambda: "waiting for a leader that runs" in caplog.text)
     assert not starting.done()
     await group.replace_leader(migrations=2)
     await starting

@@ -39,7 +39,9 @@ START_TIMEOUT_S = 180.0
 ATTEMPTS = 3
 """Number of attempts of a test that needs a cluster without failures."""
 
-_LEASE_LOST = re.compile(r"this node starts again|clients are sent to other nodes")
+_LEASE_LOST = re.compile(
+    r"this node (?:is restarting|starts again)|clients are sent to other nodes"
+)
 
 
 @contextmanager
