@@ -1,16 +1,16 @@
-"""Counts that last for minutes or hours, in a form that another process can continue."""
+"""Expiring counters that can be handed over to another process."""
 
 from typing import NamedTuple
 
 CounterKey = int | str | tuple[int | str | None, ...] | None
-"""The thing that is counted. It is equal in every process."""
+"""Must have the same value in every process."""
 
 _MIN_PRUNE_SIZE = 1_000
-"""Number of counts up to which expired ones may stay."""
+"""Smaller tables are not pruned."""
 
 
 class CounterValue(NamedTuple):
-    """An amount that is forgotten at `ends`. Its key must wait `until`. Times are monotonic."""
+    """A count that expires at `ends`, and blocks its key until `until`. Times are monotonic."""
 
     amount: int
     ends: float
@@ -18,7 +18,7 @@ class CounterValue(NamedTuple):
 
 
 class CounterTable:
-    """Counts by key. Beyond `max_keys` keys, those that changed the longest ago are forgotten."""
+    """Counters by key. Beyond `max_keys`, the least recently updated are evicted."""
 
     def __init__(self, max_keys: int = 1_000_000) -> None:
         self.rows: dict[CounterKey, CounterValue] = {}

@@ -1,4 +1,4 @@
-"""Discovery: people with an account find listed guilds and live stages, and join without invite."""
+"""Discovery: finding listed guilds and live stages, and joining without an invite."""
 
 from collections import Counter
 
@@ -26,23 +26,23 @@ from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import GuildScope, HumanScope
 
 PUBLIC_PRIVACY_LEVEL = 1
-"""The privacy level of a stage that people outside of its guild can find."""
+"""The privacy level that makes a stage discoverable outside its guild."""
 
 MAX_STAGES = 48
 """Maximum stages in the list."""
 
 
 class JoinedObject(Struct, gc=False, kw_only=True):
-    """The result of joining. Without `is_member`, the guild wants a join request first."""
+    """The result of joining. If `is_member` is false, the guild requires a join request."""
 
     guild_id: str
     is_member: bool
 
 
 class GuildVisitorScope(GuildScope):
-    """For members of the guild `guild_id`, and for all accounts if the guild is listed.
+    """Admits members, and any account if the guild is listed.
 
-    Visitors have no permissions. Others get the same answer as for an unknown guild.
+    Visitors have no permissions. Everyone else gets "Unknown Guild".
     """
 
     def authorize(self) -> None:
@@ -62,7 +62,7 @@ class GuildVisitorScope(GuildScope):
 
 @operation("GET", "/guilds/{guild_id}/preview")
 async def get_guild_preview(scope: GuildVisitorScope) -> GuildPreviewObject:
-    """Return the preview of a listed guild, or of one of the caller's, with emojis and counts."""
+    """Preview a guild that is listed or that the caller belongs to."""
     return guild_preview_object(scope.snapshot)
 
 
@@ -77,7 +77,7 @@ async def join_listed_guild(scope: GuildVisitorScope) -> JoinedObject:
 
 @operation("GET", "/discoverable-guilds", rate=Rate(20, per=10))
 async def list_discoverable_guilds(scope: HumanScope, query: DiscoveryQuery) -> ListedGuildsObject:
-    """Return listed guilds, the largest first.
+    """Return listed guilds, largest first.
 
     Each word of `query` must be part of the name or the description. Matches by name come first.
     """
@@ -100,9 +100,9 @@ async def list_discoverable_guilds(scope: HumanScope, query: DiscoveryQuery) -> 
 
 @operation("GET", "/stage-instances", rate=Rate(20, per=10))
 async def list_live_stages(scope: HumanScope) -> list[LiveStageObject]:
-    """Return the live stages of the caller's guilds, and the public ones of listed guilds.
+    """List live stages in the caller's guilds and public stages in listed guilds, busiest first.
 
-    A public stage is in a channel that members without roles can join. The fullest comes first.
+    A public stage must be in a channel that @everyone can join.
     """
     runtime, caller_id = scope.runtime, scope.caller.user_id
     listed = (guild.id for guild in await _load_listed_guilds(runtime))
@@ -154,7 +154,7 @@ def _matches_terms(terms: list[str], text: str) -> bool:
 
 
 def _cached_snapshot(runtime: Runtime, guild_id: int) -> Snapshot | None:
-    """Return a guild without loading it. A guild with people online is always in memory."""
+    """Return a guild without loading it. A guild with users online is always in memory."""
     aggregate = runtime.aggregates.get(guild_id)
     return None if aggregate is None else aggregate.snapshot
 

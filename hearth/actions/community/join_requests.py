@@ -1,4 +1,4 @@
-"""The form that newcomers fill in: rules to accept, and questions that a moderator reads."""
+"""Membership screening: rules to accept, and join requests for moderators to review."""
 
 from collections.abc import Iterator
 
@@ -54,11 +54,11 @@ from hearth.core.validation import FormProblem
 from hearth.runtime.scopes import AuditDraft, GuildScope, HumanScope
 
 REAPPLY_DELAY_MS = DAY_MS
-"""Time after a rejection in which a person cannot apply again."""
+"""How long a rejected applicant must wait before reapplying."""
 
 
 class ApplicantScope(GuildScope):
-    """For members and for people who ask to join. `load_request` tells whether they may go on."""
+    """Admits members and applicants. Call `load_request` to reject everyone else."""
 
     def authorize(self) -> None:
         snapshot = self.aggregate.snapshot
@@ -68,14 +68,14 @@ class ApplicantScope(GuildScope):
             raise ApiError(UNKNOWN_GUILD)
         self.snapshot = snapshot
         self.member = snapshot.members.get(self.caller.user_id)
-        # Without this, a caller who is no member would count as the operator.
+        # Otherwise a non-member would be treated as the operator.
         self._permissions = 0 if self.member is None else -1
 
     async def load_request(self) -> JoinRequest | None:
-        """Return the caller's request. Strangers without one learn nothing of the guild."""
+        """Return the caller's join request. Non-members without one get "Unknown Guild"."""
         request = await self.runtime.metadata.user_join_request(self.guild.id, self.caller.user_id)
         if request is not None and request.status == APPROVED:
-            request = None  # It was for an earlier stay.
+            request = None  # It belongs to a previous membership.
         if request is None and self.member is None:
             raise ApiError(UNKNOWN_GUILD)
         return request
@@ -102,7 +102,7 @@ async def get_member_verification(scope: ApplicantScope) -> MemberVerificationOb
 async def update_member_verification(
     scope: GuildScope, body: VerificationPatch
 ) -> MemberVerificationObject:
-    """Change the rules and questions. Turning them off lets pending members in."""
+    """Update the rules and questions. Turning them off lets pending members in."""
     before = after = await load_welcome_settings(scope)
     if body.description is not UNSET:
         after = replace(after, form_description=body.description or None)
@@ -159,7 +159,7 @@ async def list_my_join_requests(scope: HumanScope) -> list[JoinRequestObject]:
 
 @operation("PUT", "/guilds/{guild_id}/requests/@me", commits=True, rate=Rate(5, per=60))
 async def submit_join_request(scope: ApplicantScope, body: JoinRequestForm) -> JoinRequestObject:
-    """Accept the rules and answer the questions. Without questions, the caller is in at once."""
+    """Accept the rules and answer the questions. Without questions, approval is immediate."""
     if scope.caller.kind != "user":
         raise ApiError(USERS_ONLY)
     runtime, guild, caller_id = scope.runtime, scope.guild, scope.caller.user_id
@@ -197,7 +197,7 @@ async def submit_join_request(scope: ApplicantScope, body: JoinRequestForm) -> J
 
 @operation("DELETE", "/guilds/{guild_id}/requests/@me", commits=True, rate=Rate(5, per=60))
 async def delete_my_join_request(scope: ApplicantScope) -> None:
-    """Withdraw the caller's request with its answers. A rejection stays for a day."""
+    """Withdraw the caller's join request. A rejected request cannot be deleted for a day."""
     request = await scope.load_request()
     if request is None:
         raise ApiError(UNKNOWN_JOIN_REQUEST)
@@ -224,7 +224,7 @@ def _answer_problems(welcome: WelcomeSettings, body: JoinRequestForm) -> Iterato
 
 
 def _field_problem(field: FormField, response: bool | int | str | None) -> tuple[str, str] | None:
-    """Return the code and the text of what is wrong with one answer."""
+    """Return the error code and message for an invalid answer."""
     if field.field_type == "TERMS":
         return None if response is True else ("BASE_TYPE_REQUIRED", "Accept the rules to go on.")
     if response is None or (isinstance(response, str) and not response.strip()):
@@ -247,7 +247,7 @@ def _field_problem(field: FormField, response: bool | int | str | None) -> tuple
 async def get_guild_join_requests(
     scope: GuildScope, query: JoinRequestsQuery
 ) -> JoinRequestsObject:
-    """Return the join requests in one state, the newest first. The default is those that wait."""
+    """List join requests by status, newest first. Defaults to pending requests."""
     metadata, guild_id = scope.runtime.metadata, scope.guild.id
     page = await metadata.join_requests(
         guild_id, query.status, query.limit, before=query.before, after=query.after

@@ -1,4 +1,4 @@
-"""The onboarding: questions whose answers give members roles and suggest channels."""
+"""Onboarding: prompts whose answers assign roles and suggest channels."""
 
 from collections.abc import Iterator
 
@@ -48,12 +48,12 @@ MODERATOR_PERMISSIONS = (
     | P.DEAFEN_MEMBERS
     | P.MOVE_MEMBERS
 )
-"""Permissions of moderators. Nobody can choose a role that has one of them."""
+"""A role with any of these permissions cannot be self-assigned."""
 
 
 @operation("GET", "/guilds/{guild_id}/onboarding")
 async def get_guilds_onboarding(scope: GuildScope) -> OnboardingObject:
-    """Return the onboarding. While it is turned off, it is empty without MANAGE_GUILD."""
+    """Return the onboarding settings. While disabled, they are empty without MANAGE_GUILD."""
     welcome = await load_welcome_settings(scope)
     if not welcome.onboarding_enabled and not scope.has_permission(P.MANAGE_GUILD):
         welcome = WelcomeSettings(guild_id=scope.guild.id)
@@ -64,7 +64,7 @@ async def get_guilds_onboarding(scope: GuildScope) -> OnboardingObject:
     "PUT", "/guilds/{guild_id}/onboarding", needs=P.MANAGE_GUILD | P.MANAGE_ROLES, commits=True
 )
 async def put_guilds_onboarding(scope: GuildScope, body: OnboardingPut) -> OnboardingObject:
-    """Change the onboarding. The caller can offer only roles below their own highest role."""
+    """Update onboarding. The caller can offer only roles below their own highest role."""
     before = after = await load_welcome_settings(scope)
     validator = WelcomeValidator(scope)
     if body.prompts is not None:
@@ -102,12 +102,12 @@ async def get_onboarding_responses(scope: GuildScope) -> AnswersObject:
 
 @operation("PUT", "/guilds/{guild_id}/onboarding-responses", commits=True, rate=Rate(10, per=60))
 async def put_onboarding_responses(scope: GuildScope, body: AnswersPut) -> AnswersObject:
-    """Choose answers. The caller gets their roles, and loses those of answers taken back."""
+    """Save the caller's onboarding answers, and add or remove the matching roles."""
     member, welcome = _require_human_member(scope), await load_welcome_settings(scope)
     chosen = tuple(dict.fromkeys(body.onboarding_responses))
     if problems := list(_answer_problems(welcome, chosen)):
         raise invalid_form(*problems)
-    # A role may have gained powers since it was offered.
+    # A role may have gained moderator permissions since it was offered.
     options, assignable = _available_options(welcome), _self_assignable_roles(scope.snapshot)
 
     def roles_of(option_ids: tuple[int, ...]) -> set[int]:
@@ -161,7 +161,7 @@ def _answer_problems(welcome: WelcomeSettings, chosen: tuple[int, ...]) -> Itera
 def _build_prompts(
     scope: GuildScope, validator: WelcomeValidator, before: WelcomeSettings, forms: list[PromptForm]
 ) -> tuple[OnboardingPrompt, ...]:
-    """Return the questions of a request. Known IDs stay, so that members keep their answers."""
+    """Build prompts from a request. Existing IDs are preserved, so members keep their answers."""
     unused_prompts = {prompt.id for prompt in before.prompts}
     unused_options = {option.id for prompt in before.prompts for option in prompt.options}
 
@@ -206,7 +206,7 @@ def _build_prompts(
 
 
 def _self_assignable_roles(snapshot: Snapshot) -> set[int]:
-    """Return the roles that members may choose: those without powers, also in single channels."""
+    """Return the roles that grant no moderator permissions, even through channel overwrites."""
     overwrites = (
         overwrite for channel in snapshot.channels.values() for overwrite in channel.overwrites
     )
@@ -220,9 +220,9 @@ def _self_assignable_roles(snapshot: Snapshot) -> set[int]:
 def _role_problems(
     scope: GuildScope, before: WelcomeSettings, after: WelcomeSettings
 ) -> Iterator[FormProblem]:
-    """Yield an error for each role that the caller puts on offer and could not give by hand.
+    """Yield an error for each newly offered role that the caller could not assign manually.
 
-    Turning the onboarding on puts all its roles on offer.
+    When onboarding is being enabled, all its roles count as newly offered.
     """
     snapshot, caller, assignable = (
         scope.snapshot,

@@ -25,7 +25,7 @@ from hearth.runtime.scopes import AuditDraft
 
 
 class InviteManagerScope(InviteScope):
-    """For members who may send the list of an invite: managers, and those who invite anywhere."""
+    """Admits members who may upload a target list: managers, and anyone who can create invites."""
 
     def require(self, needs: int) -> None:
         if needs == P.CREATE_INSTANT_INVITE:
@@ -38,14 +38,14 @@ class InviteManagerScope(InviteScope):
 
 @operation("GET", "/invites/{code}/target-users", text_type="text/csv")
 async def get_invite_target_users(scope: InviteScope, code: str) -> str:
-    """Return the users of an invite as CSV, to its inviter and to those who can list invites."""
+    """Return an invite's target users as CSV. For the inviter and members who can list invites."""
     targets = await _require_targets(scope, code)
     return "".join(f"{line}\r\n" for line in ("user_id", *targets.user_ids))
 
 
 @operation("GET", "/invites/{code}/target-users/job-status")
 async def get_invite_target_users_job_status(scope: InviteScope, code: str) -> TargetsJobObject:
-    """Return the state of an invite's list. Hearth reads a list at once, so it is complete."""
+    """Return the processing status of a target list. It is always complete."""
     targets = await _require_targets(scope, code)
     count, time = len(targets.user_ids), timestamp(targets.created_at_ms)
     return TargetsJobObject(
@@ -65,7 +65,7 @@ async def update_invite_target_users(
 ) -> None:
     """Replace the users who can accept an invite. Its inviter can, others need MANAGE_GUILD.
 
-    Others must also be able to give the invite's roles by hand.
+    Others must also be able to give the invite's roles manually.
     """
     invite = await _require_invite(scope, code)
     if invite.inviter_id != scope.caller.user_id:

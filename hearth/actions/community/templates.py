@@ -31,14 +31,14 @@ from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import GuildScope, PublicScope, UserScope
 
 CODE_LENGTH = 12
-"""Characters of a code. They hold 71 random bits, so nobody can guess a code."""
+"""Gives 71 random bits, so codes cannot be guessed."""
 
 _TEMPLATES_PATH = "/guilds/{guild_id}/templates"
 
 
 @operation("GET", "/guilds/templates/{code}")
 async def get_guild_template(scope: PublicScope, code: str) -> TemplateObject:
-    """Return a template. Anybody with its code can ask."""
+    """Return a template. No authentication is required."""
     return await _render_template(
         scope.runtime, await _require_usable_template(scope.runtime, code)
     )
@@ -65,16 +65,16 @@ async def create_guild_from_template(scope: UserScope, code: str, body: Template
 
 @operation(name="count_template_use", commits=True)
 async def count_template_use(scope: GuildScope, code: str) -> None:
-    """Note that a guild was created from a template."""
+    """Increment a template's usage count."""
     template = await _require_guild_template(scope, code)
     await scope.runtime.write([replace(template, usage_count=template.usage_count + 1)])
 
 
 @operation("GET", _TEMPLATES_PATH, needs=P.MANAGE_GUILD)
 async def list_guild_templates(scope: GuildScope) -> list[TemplateObject]:
-    """Return the template of a guild, if it has one."""
+    """Return a guild's template, if it has one."""
     template = await scope.runtime.metadata.guild_template(scope.guild.id)
-    # The code opens the whole template to anybody, so leaving out channels would hide nothing.
+    # The code opens the whole template to anyone, so leaving out channels would hide nothing.
     if template is None or not all(map(scope.can_view, _described_channels(scope, template))):
         return []
     return [await _render_for_manager(scope, template)]
@@ -82,7 +82,7 @@ async def list_guild_templates(scope: GuildScope) -> list[TemplateObject]:
 
 @operation("POST", _TEMPLATES_PATH, needs=P.MANAGE_GUILD, commits=True)
 async def create_guild_template(scope: GuildScope, body: TemplateCreate) -> TemplateObject:
-    """Save a guild as a template, with the channels that the caller sees."""
+    """Save a guild as a template, with the channels that the caller can see."""
     runtime = scope.runtime
     if await runtime.metadata.guild_template(scope.guild.id) is not None:
         raise ApiError(HAS_TEMPLATE)
@@ -104,7 +104,7 @@ async def create_guild_template(scope: GuildScope, body: TemplateCreate) -> Temp
 
 @operation("PUT", _TEMPLATES_PATH + "/{code}", needs=P.MANAGE_GUILD, commits=True)
 async def sync_guild_template(scope: GuildScope, code: str) -> TemplateObject:
-    """Give a template the present roles, channels and settings of its guild."""
+    """Sync a template with its guild's current roles, channels and settings."""
     template = await _require_guild_template(scope, code)
     if await is_paused(scope.runtime, scope.snapshot, template.creator_id, P.MANAGE_GUILD):
         template = replace(template, creator_id=scope.caller.user_id)
@@ -122,7 +122,7 @@ async def sync_guild_template(scope: GuildScope, code: str) -> TemplateObject:
 async def update_guild_template(
     scope: GuildScope, code: str, body: TemplatePatch
 ) -> TemplateObject:
-    """Change the name or the description of a template."""
+    """Update the name or the description of a template."""
     template = await _require_guild_template(scope, code)
     if body.description is not UNSET:
         template = replace(template, description=body.description or None)
@@ -147,7 +147,7 @@ async def _require_template(runtime: Runtime, code: str) -> Template:
 
 
 async def _require_usable_template(runtime: Runtime, code: str) -> Template:
-    """Return a template, unless a sanction of its creator pauses it."""
+    """Return a template, unless it is paused because its creator is sanctioned."""
     template = await _require_template(runtime, code)
     snapshot = (await runtime.load_aggregate(template.guild_id)).snapshot
     if snapshot is None or await is_paused(runtime, snapshot, template.creator_id, P.MANAGE_GUILD):

@@ -1,4 +1,4 @@
-"""A guild's vanity address: an invite that never expires, with a code of the guild's choice."""
+"""Vanity URLs: permanent invites with a custom code."""
 
 import re
 
@@ -29,7 +29,7 @@ _CODE_TAKEN = (
 
 @operation("GET", "/guilds/{guild_id}/vanity-url", needs=P.MANAGE_GUILD)
 async def get_guild_vanity_url(scope: GuildScope) -> VanityObject:
-    """Return the code of the vanity address, and how many people joined by it."""
+    """Return the vanity URL's code and use count."""
     code = scope.guild.vanity_code
     vanity = None if code is None else await scope.runtime.metadata.vanity_url(code)
     return VanityObject(code=code, uses=0 if vanity is None else vanity.uses)
@@ -43,7 +43,7 @@ async def get_guild_vanity_url(scope: GuildScope) -> VanityObject:
     rate=Rate(10, per=60),
 )
 async def update_guild_vanity_url(scope: GuildScope, body: VanityPatch) -> VanityObject:
-    """Set the code of the vanity address, or remove it with null. The old code is free again."""
+    """Set the vanity URL's code, or remove it with null. The old code becomes available."""
     before, metadata = scope.guild, scope.runtime.metadata
     code = (body.code or "").strip().lower() or None
     if code == before.vanity_code:
@@ -68,6 +68,6 @@ async def update_guild_vanity_url(scope: GuildScope, body: VanityPatch) -> Vanit
             audit=[AuditDraft(AuditAction.GUILD_UPDATE, before.id, [change])],
             events=[GuildUpdate()],
         )
-    except ConflictError:  # Another guild took the code in the same moment.
+    except ConflictError:  # Another guild claimed the code concurrently.
         raise invalid_form(_CODE_TAKEN) from None
     return VanityObject(code=code, uses=0)

@@ -8,7 +8,7 @@ from hearth.runtime.scopes import GuildScope
 
 @operation("GET", "/guilds/{guild_id}/verification")
 async def get_my_verification(scope: GuildScope) -> VerificationStatusObject:
-    """Return what the caller lacks for the verification level, and which checks are skipped."""
+    """Return the caller's unmet verification requirement, and which checks are skipped."""
     level = scope.guild.verification_level
     unmet = scope.member and await unmet_requirement(scope.runtime, scope.snapshot, scope.member)
     response = VerificationStatusObject(verification_level=level, unmet=unmet, skipped=[])

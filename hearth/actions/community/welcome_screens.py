@@ -43,7 +43,7 @@ async def get_guild_welcome_screen(scope: GuildScope) -> WelcomeScreenObject:
 async def update_guild_welcome_screen(
     scope: GuildScope, body: WelcomeScreenPatch
 ) -> WelcomeScreenObject:
-    """Change the welcome screen: a short text and up to five channels."""
+    """Update the welcome screen: a short text and up to five channels."""
     before = after = await load_welcome_settings(scope)
     if body.description is not UNSET:
         after = replace(after, description=body.description or None)
@@ -90,7 +90,7 @@ async def get_guild_new_member_welcome(scope: GuildScope) -> GuideObject | None:
 
 @operation("PUT", "/guilds/{guild_id}/new-member-welcome", needs=P.MANAGE_GUILD, commits=True)
 async def put_guild_new_member_welcome(scope: GuildScope, body: GuidePut) -> GuideObject:
-    """Change the guide for new members: a greeting, first steps, and channels worth reading."""
+    """Update the guide for new members: a greeting, first steps, and channels worth reading."""
     before = after = await load_welcome_settings(scope)
     validator = WelcomeValidator(scope)
     if body.enabled is not None:

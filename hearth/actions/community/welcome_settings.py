@@ -19,7 +19,7 @@ FieldPath = tuple[str | int, ...]
 
 
 async def load_welcome_settings(scope: GuildScope) -> WelcomeSettings:
-    """Return the guild's settings for newcomers; empty ones if it never saved any."""
+    """Return the guild's welcome settings, or the defaults."""
     guild_id = scope.guild.id
     return await scope.runtime.metadata.welcome_settings(guild_id) or WelcomeSettings(
         guild_id=guild_id
@@ -27,13 +27,13 @@ async def load_welcome_settings(scope: GuildScope) -> WelcomeSettings:
 
 
 def visible_channel_ids(scope: GuildScope) -> Container[int]:
-    """Return the IDs of the channels that the caller sees."""
+    """Return the IDs of the channels that the caller can see."""
     channels = scope.snapshot.channels.values()
     return {channel.id for channel in channels if scope.permissions_in(channel) & P.VIEW_CHANNEL}
 
 
 def listable_channel_ids(scope: GuildScope) -> Container[int]:
-    """Return the channels to name in a reply. Managers get all, or saving would drop some."""
+    """Return the channels that a response may list. Managers get all, so that saving drops none."""
     return (
         scope.snapshot.channels
         if scope.has_permission(P.MANAGE_GUILD)
@@ -64,7 +64,7 @@ async def save_welcome_settings(
 
 
 class WelcomeValidator:
-    """Collects the problems of the channels and emojis that a request names."""
+    """Collects validation errors for the channels and emojis in a request."""
 
     def __init__(self, scope: GuildScope) -> None:
         self._snapshot = scope.snapshot
@@ -77,7 +77,7 @@ class WelcomeValidator:
         return channel_id
 
     def check_channels(self, path: FieldPath, ids: Iterable[int]) -> tuple[int, ...]:
-        """Return the IDs of channels, each once."""
+        """Validate and deduplicate channel IDs."""
         return tuple(
             dict.fromkeys(
                 self.check_channel((*path, i), channel_id) for i, channel_id in enumerate(ids)
@@ -85,7 +85,7 @@ class WelcomeValidator:
         )
 
     def check_emoji(self, path: FieldPath, emoji_id: int | None, name: str | None) -> str | None:
-        """Return the spelling of a Unicode emoji; None for no emoji, or for one of the guild."""
+        """Return a normalized Unicode emoji, or None for a custom emoji or no emoji."""
         found = None if emoji_id or not name else normalize_emoji(name)
         if emoji_id not in self._snapshot.emojis if emoji_id else name and found is None:
             text = "Use one Unicode emoji, or an emoji of this guild."

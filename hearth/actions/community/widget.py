@@ -1,4 +1,4 @@
-"""The widget: a guild's name and people online, for other sites. Reading it needs no account."""
+"""The public widget, which shows a guild's name and online members on other sites."""
 
 import secrets
 from itertools import chain, islice
@@ -54,9 +54,9 @@ async def get_guild_widget_settings(scope: GuildScope) -> WidgetSettingsObject:
 async def update_guild_widget_settings(
     scope: GuildScope, body: WidgetPatch
 ) -> WidgetSettingsObject:
-    """Turn the widget on or off, and choose the channel of its invite.
+    """Enable or disable the widget, and set its invite channel.
 
-    The invite is the caller's. It is revoked when the widget goes off or gets another channel.
+    The invite belongs to the caller. Disabling the widget or changing the channel revokes it.
     """
     before = scope.guild
     enabled = before.widget_enabled if body.enabled is None else body.enabled
@@ -105,7 +105,7 @@ async def get_guild_widget(scope: PublicScope, guild_id: int) -> WidgetObject:
         for item in snapshot.channels.values()
         if item.type in VOICE_CHANNEL_TYPES and is_open_to_everyone(snapshot, item.id, P.CONNECT)
     }
-    # People in these channels come first, so that the limit does not empty the channels.
+    # Users in these channels come first, so that the limit does not empty the channels.
     in_voice = {i: item for i, item in snapshot.voice_states.items() if item.channel_id in channels}
     user_ids = chain(in_voice, (i for i in snapshot.presences if i not in in_voice))
     guild_members = snapshot.members
@@ -161,7 +161,7 @@ async def get_guild_widget_png(scope: PublicScope, guild_id: int, query: WidgetQ
 
 
 async def _require_widget_guild(runtime: Runtime, guild_id: int) -> Snapshot:
-    # The guild may belong to another process. Its copy is enough, because nothing is changed.
+    # This may be a replica, which is fine for reading.
     snapshot = (await runtime.load_aggregate(guild_id)).snapshot if guild_id else None
     if snapshot is None or snapshot.guild is None:
         raise ApiError(UNKNOWN_GUILD)

@@ -1,4 +1,4 @@
-"""Reading of the audit log (Discord reference, "Audit log resource")."""
+"""The audit log endpoint (Discord reference, "Audit log resource")."""
 
 from hearth.actions.guilds.audit_log_reader import readable_entries
 from hearth.core.bots.commands.models import command_object

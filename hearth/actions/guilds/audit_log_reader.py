@@ -1,4 +1,4 @@
-"""Reads the audit log on behalf of a member. Every reply that has entries gets them here."""
+"""Filters the audit log by a member's permissions. All responses with entries go through here."""
 
 from msgspec.structs import asdict, replace
 
@@ -17,7 +17,7 @@ from hearth.core.permissions import P
 from hearth.runtime.scopes import GuildScope
 
 SCAN_PAGE_SIZE = 200
-"""Entries per read while a page is refilled after hidden entries."""
+"""Batch size for refilling a page after hidden entries were dropped."""
 
 
 async def readable_entries(scope: GuildScope, query: AuditLogQuery) -> list[AuditEntry]:

@@ -40,12 +40,12 @@ from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import AuditDraft, GuildScope
 
 IN_FLIGHT_GRACE_MS = 5000
-"""Milliseconds after a ban in which messages that were already on their way are deleted too."""
+"""Also delete messages that were in flight at the time of the ban."""
 
 
 @operation("GET", "/guilds/{guild_id}/bans", needs=P.BAN_MEMBERS, anywhere=True)
 async def list_guild_bans(scope: GuildScope, query: BansQuery) -> list[BanObject]:
-    """Return the bans of a guild, ordered by user ID."""
+    """Return a guild's bans, ordered by user ID."""
     bans = await scope.runtime.metadata.bans(
         scope.guild.id,
         query.limit,
@@ -66,7 +66,7 @@ async def get_guild_ban(scope: GuildScope, user_id: int) -> BanObject:
 
 @operation("PUT", "/guilds/{guild_id}/bans/{user_id}", needs=P.BAN_MEMBERS, commits=True)
 async def ban_user_from_guild(scope: GuildScope, user_id: int, body: BanPut) -> None:
-    """Ban a user, member or not, and delete their messages of the last days if asked."""
+    """Ban a user, who need not be a member, and optionally delete their recent messages."""
     if not _can_ban(scope, user_id):
         raise ApiError(MISSING_PERMISSIONS)
     if not await _existing_user_ids(scope, [user_id]):
@@ -90,7 +90,7 @@ async def ban_user_from_guild(scope: GuildScope, user_id: int, body: BanPut) -> 
     rate=Rate(5, per=60),
 )
 async def bulk_ban_users_from_guild(scope: GuildScope, body: BulkBan) -> BulkBanObject:
-    """Ban up to 200 users. The reply names the users who were not banned."""
+    """Ban up to 200 users. The response lists those who could not be banned."""
     requested = list(dict.fromkeys(body.user_ids))
     known = await _existing_user_ids(scope, requested)
     already_banned = {
@@ -127,7 +127,7 @@ async def unban_user_from_guild(scope: GuildScope, user_id: int) -> None:
 
 
 async def remove_with_messages(scope: GuildScope, members: list[Member], *, ban: bool) -> None:
-    """Kick or ban people in one commit, and delete what they wrote since the first one joined."""
+    """Kick or ban users in one commit, and delete what they wrote since the first one joined."""
     if not members:
         return
     user_ids = [member.user_id for member in members]
@@ -161,7 +161,7 @@ async def _require_ban(scope: GuildScope, user_id: int) -> Ban:
 
 
 async def _existing_user_ids(scope: GuildScope, user_ids: list[int]) -> set[int]:
-    """Load users, and return the IDs that belong to one."""
+    """Load users, and return the IDs that exist."""
     await scope.runtime.load_users(user_ids)
     return {
         user_id
@@ -174,7 +174,7 @@ def _can_ban(scope: GuildScope, user_id: int) -> bool:
     """Return whether the caller ranks above the user. Members cannot ban themselves."""
     member = scope.snapshot.members.get(user_id)
     if scope.member is None:
-        # The operator can ban everybody except the owner: a guild needs one.
+        # The operator can ban everyone except the owner: a guild needs one.
         return user_id != scope.guild.owner_id
     return member is None or outranks(scope.snapshot, scope.member, member)
 
@@ -264,7 +264,7 @@ async def sweep_banned(scope: GuildScope) -> None:
 
 
 async def _run_sweeps(scope: GuildScope, sweeps: list[BanSweep]) -> None:
-    """Delete the messages that the sweeps name, then the threads, then the sweeps."""
+    """Delete the matching messages, then the threads, then the sweep rows."""
     sweeps_by_user = {sweep.user_id: sweep for sweep in sweeps}
     ids = [sweep.action_id for sweep in sweeps if sweep.action_id]
     actions = {
@@ -273,7 +273,7 @@ async def _run_sweeps(scope: GuildScope, sweeps: list[BanSweep]) -> None:
 
     def should_delete(message: Message) -> bool:
         if message.type == MessageType.AUTO_MODERATION_ACTION:
-            return False  # An alert carries the person's name, but is the moderators' evidence.
+            return False  # An alert has the user as its author, but is evidence for moderators.
         sweep = sweeps_by_user.get(message.author_id)
         return sweep is not None and sweep.oldest <= message.id <= sweep.newest
 

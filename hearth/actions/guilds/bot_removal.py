@@ -1,4 +1,4 @@
-"""Collects what leaves a guild together with a bot: its role, integration and webhooks."""
+"""Cleanup when a bot leaves a guild: its role, integration and webhooks."""
 
 from collections.abc import Iterable
 
@@ -17,7 +17,7 @@ from hearth.runtime.scopes import AuditDraft, GuildScope
 
 
 class BotCleanup(Struct):
-    """The parts of a commit that remove the belongings of bots."""
+    """The changes to commit together with a bot's removal."""
 
     save: list[Entity] = []
     delete: list[Entity] = []
@@ -36,7 +36,7 @@ def integration_audit(action: AuditAction, application: Application) -> AuditDra
 
 
 async def plan_bot_cleanup(scope: GuildScope, user_ids: Iterable[int]) -> BotCleanup:
-    """Return what to commit together with the removal of these users. People have nothing."""
+    """Return the cleanup for the bots among these users."""
     snapshot, cleanup = scope.snapshot, BotCleanup()
     bots = [
         user_id
@@ -68,7 +68,8 @@ async def plan_bot_cleanup(scope: GuildScope, user_ids: Iterable[int]) -> BotCle
                 *(w for w in hidden if w.application_id == application.id),
             ]
             cleanup.events += map(WebhooksUpdate, {webhook.channel_id for webhook in webhooks})
-        if bot_id not in snapshot.members:  # For members, each process tells its own sessions.
+        # If the bot is a member, each worker notifies its own sessions.
+        if bot_id not in snapshot.members:
             cleanup.events.append(CommandIndexUpdate())
     cleanup.events.append(GuildIntegrationsUpdate())
     return cleanup

@@ -79,7 +79,7 @@ AUDITED_FIELDS = (
 
 @operation("GET", "/guilds/{guild_id}/channels", anywhere=True)
 async def list_guild_channels(scope: GuildScope) -> list[ChannelObject]:
-    """Return the channels that the caller sees, without threads."""
+    """Return the channels that the caller can see, without threads."""
     return [
         _render_channel(scope, channel)
         for channel in scope.snapshot.channels.values()
@@ -135,7 +135,7 @@ async def create_guild_channel(scope: GuildScope, body: ChannelCreateForm) -> Ch
 
 @operation("PATCH", "/channels/{channel_id}", commits=True, body_bytes=IMAGE_BODY_BYTES)
 async def update_channel(scope: ChannelScope, body: ChannelPatch) -> AnyChannel:
-    """Change a channel with MANAGE_CHANNELS, or change a thread or a group DM."""
+    """Update a channel with MANAGE_CHANNELS, or change a thread or a group DM."""
     if scope.snapshot.guild is None:
         return await dms.update_group_dm(scope, body)
     if scope.channel.is_thread:
@@ -146,7 +146,7 @@ async def update_channel(scope: ChannelScope, body: ChannelPatch) -> AnyChannel:
     if not values.get("name", "x"):
         raise invalid_form(EMPTY_NAME_PROBLEM)
     kind = values.get("type", before.type)
-    # A name that is sent back unchanged stays, even if a new name would get another form.
+    # Do not normalize a name that the client sent back unchanged.
     if "name" in values and values["name"] != before.name:
         values["name"] = normalize_channel_name(kind, values["name"])
     if problems := list(topic_problems(kind, body.topic)):
@@ -174,10 +174,10 @@ async def update_channel(scope: ChannelScope, body: ChannelPatch) -> AnyChannel:
 
 @operation("DELETE", "/channels/{channel_id}", commits=True)
 async def delete_channel(scope: ChannelScope) -> AnyChannel:
-    """Delete a channel with MANAGE_CHANNELS or a thread, close a DM, or leave a group DM.
+    """Delete a channel (with MANAGE_CHANNELS) or a thread, close a DM, or leave a group DM.
 
-    The channels of a deleted category stay, without a category. A deleted channel can be restored
-    until its time is over.
+    Deleting a category keeps its channels. A deleted channel can be restored during the undo
+    period.
     """
     if scope.snapshot.guild is None:
         return await dms.leave_dm(scope)
@@ -210,7 +210,7 @@ async def delete_channel(scope: ChannelScope) -> AnyChannel:
 
 
 def is_required_channel(guild: Guild, channel_id: int) -> bool:
-    """Return whether a guild with the feature COMMUNITY cannot do without a channel."""
+    """Return whether the COMMUNITY feature requires this channel."""
     needed = guild.rules_channel_id, guild.public_updates_channel_id
     return "COMMUNITY" in guild.features and channel_id in needed
 
@@ -272,9 +272,9 @@ async def trigger_typing_indicator(scope: MessageScope) -> None:
 
 
 async def _commit_change(scope: ChannelScope, before: Channel, after: Channel) -> None:
-    """Commit a changed channel; a category takes its synced channels along.
+    """Commit a channel update, and copy a category's overwrites to its synced channels.
 
-    All are in one commit, each with its own audit entries and events.
+    This is one commit, with audit entries and events for each channel.
     """
     if after == before:
         return
@@ -321,7 +321,7 @@ def _effective_overwrites(channel: Channel) -> frozenset[Overwrite]:
 
 
 def inherited_overwrites(scope: GuildScope, category: Channel) -> tuple[Overwrite, ...]:
-    """Return a category's overwrites for a channel to copy, if the caller sees the category."""
+    """Return a category's overwrites for a channel to copy, if the caller can see the category."""
     if not scope.can_view(category.id):
         raise missing_permissions(P.VIEW_CHANNEL)
     return category.overwrites
@@ -340,7 +340,6 @@ def can_grant(scope: GuildScope, channel: Channel, permissions: int) -> bool:
 
 
 def _mask_unknown_bits(overwrites: Sequence[Overwrite]) -> tuple[Overwrite, ...]:
-    """Return overwrites without bits that stand for no permission."""
     return tuple(
         replace(
             overwrite,
@@ -383,9 +382,7 @@ def _grantable_permissions(
 def _validate_overwrites(
     scope: GuildScope, grantable: int, before: Sequence[Overwrite], after: Sequence[Overwrite]
 ) -> None:
-    """Raise a refusal if a changed bit is not `grantable`, or if a role or member does not
-    exist.
-    """
+    """Raise an error if a changed bit is not `grantable`, or if a role or member does not exist."""
     if len(after) > MAX_CHANNEL_OVERWRITES:
         raise ApiError(MAX_OVERWRITES)
     old = {overwrite.id: overwrite for overwrite in before}
@@ -410,7 +407,7 @@ def require_category(
     kind: int,
     path: tuple[str | int, ...] = ("parent_id",),
 ) -> Channel | None:
-    """Return the category that a channel is put into, or raise an error that names `path`."""
+    """Return the parent category, or raise a form error at `path`."""
     if parent_id is None:
         return None
     parent = scope.snapshot.channels.get(parent_id)
@@ -448,7 +445,7 @@ def _next_position(channels: Any, kind: int, parent_id: int | None) -> int:
 
 
 def _render_channel(scope: GuildScope, channel: Channel) -> ChannelObject:
-    """Return a guild channel for a reply."""
+    """Serialize a guild channel."""
     aggregate = scope.aggregate
     return channel_object(channel, aggregate.last_id(channel.id), aggregate.last_pin_ms(channel.id))
 

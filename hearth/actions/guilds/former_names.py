@@ -1,4 +1,4 @@
-"""Remembers the earlier names of members, so that moderators still find them."""
+"""Name history, so that moderators can find members who have renamed themselves."""
 
 from collections.abc import Collection
 
@@ -7,7 +7,7 @@ from hearth.core.moderation.member_records import FormerName
 from hearth.runtime.scopes import GuildScope
 
 MAX_FORMER_NAMES = 25
-"""Maximum former names of a person in one guild. The oldest are forgotten."""
+"""Per user and guild. The oldest names are dropped."""
 
 
 async def former_name_rows(

@@ -106,7 +106,7 @@ def _resolve_emoji(
 
 
 def forum_changes(before: Channel | None, after: Channel | None) -> list[FieldChange]:
-    """Return the forum settings of both versions of a channel, in the form of the API."""
+    """Return the audit log changes for forum settings."""
     old, new = _audit_values(before), _audit_values(after)
     return [FieldChange(key, old.get(key), new.get(key)) for key in old or new]
 

@@ -37,7 +37,7 @@ from hearth.runtime.maintenance import purge_channels
 from hearth.runtime.scopes import AuditDraft, GuildScope, UserScope
 
 MAX_GUILDS_PER_USER, MAX_GUILDS_PER_BOT = 100, 10
-"""Maximum number of guilds for people and for bots that create another one."""
+"""Accounts that are in this many guilds cannot create another."""
 
 VOICE_CHANNEL_TYPES = frozenset({ChannelType.GUILD_VOICE, ChannelType.GUILD_STAGE_VOICE})
 TEXT_CHANNEL_TYPES = frozenset({ChannelType.GUILD_TEXT, ChannelType.GUILD_ANNOUNCEMENT})
@@ -48,10 +48,10 @@ CHANNEL_FIELD_TYPES: Mapping[str, frozenset[ChannelType]] = {
     "public_updates_channel_id": TEXT_CHANNEL_TYPES,
     "safety_alerts_channel_id": TEXT_CHANNEL_TYPES,
 }
-"""The fields that name a channel, and which types it may have."""
+"""The allowed channel types for each guild field that refers to a channel."""
 
 COMMUNITY_REQUIRED_FIELDS = ("rules_channel_id", "public_updates_channel_id")
-"""Fields that a guild with the feature COMMUNITY needs."""
+"""Fields that a guild with the COMMUNITY feature needs."""
 
 AUDITED_FIELDS = (
     "name",
@@ -76,24 +76,24 @@ GUILD_IMAGE_PATHS = {
     "discovery_splash": "discovery-splashes",
     "home_header": "home-headers",
 }
-"""A guild's images by field, and where each is found."""
+"""The CDN path prefix of each image field."""
 
 
 class GuildQuery(Struct, kw_only=True):
-    """Query of get_guild."""
+    """Query parameters for get_guild."""
 
     with_counts: bool = False
 
 
 @operation("GET", "/guilds/{guild_id}", anywhere=True)
 async def get_guild(scope: GuildScope, query: GuildQuery) -> GuildObject:
-    """Return a guild, with member counts if asked."""
+    """Return a guild, with member counts if requested."""
     return guild_object(scope.snapshot, with_counts=query.with_counts)
 
 
 @operation("PATCH", "/guilds/{guild_id}", commits=True, body_bytes=IMAGE_BODY_BYTES)
 async def update_guild(scope: GuildScope, body: GuildPatch) -> GuildObject:
-    """Change a guild with MANAGE_GUILD.
+    """Update a guild with MANAGE_GUILD.
 
     Only the owner can change the owner, and only administrators the features COMMUNITY and
     DISCOVERABLE.
@@ -194,12 +194,12 @@ async def delete_guild(scope: GuildScope) -> None:
 
 @operation("POST", "/guilds/{guild_id}/delete", commits=True)
 async def delete_guild_by_post(scope: GuildScope) -> None:
-    """Delete a guild as delete_guild does. Clients for people use this route."""
+    """Delete a guild. User clients call this alias of delete_guild."""
     await _delete_guild(scope)
 
 
 class LeaveGuildScope(GuildScope):
-    """For all members, also for a capped bot that has lost its access."""
+    """Admits all members, including a capped bot that has lost access."""
 
     allows_stranded_bots = True
 
@@ -212,7 +212,7 @@ async def leave_guild(scope: LeaveGuildScope) -> None:
         raise ApiError(INVALID_GUILD)
     cleanup = await plan_bot_cleanup(scope, [member.user_id])
     events = [GuildMemberRemove(member), *cleanup.events]
-    # After this, no undo of an earlier kick brings the member back.
+    # Prevent the undo of an earlier kick from bringing the member back.
     kept = RetainedMember(action_id=0, guild_id=member.guild_id, user_id=member.user_id)
     delete = [member, kept, *cleanup.delete]
     await scope.commit(save=cleanup.save, delete=delete, audit=cleanup.audit, events=events)
@@ -227,8 +227,7 @@ async def _delete_guild(scope: GuildScope) -> None:
     channels += [
         channel.id for _, channel in await scope.runtime.metadata.list_deleted_channels(guild.id)
     ]
-    # SQL deletes everything that belongs to the guild. The messages follow in the background; after
-    # a crash, the next start continues.
+    # SQL rows cascade. Messages are purged in the background, which resumes after a crash.
     await scope.commit(delete=[guild])
     purge_channels(scope.runtime, channels)
 

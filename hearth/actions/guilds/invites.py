@@ -53,7 +53,7 @@ MAX_GUILD_INVITES = 1000
 
 CODE_ALPHABET = string.ascii_letters + string.digits
 CODE_LENGTH = 10
-"""Characters of a code. They hold 60 random bits, so nobody can guess a code."""
+"""Gives 60 random bits, so codes cannot be guessed."""
 
 INVITABLE_TYPES = frozenset(
     {
@@ -76,7 +76,7 @@ async def _resolve_guild_id(runtime: Runtime, params: Params) -> int:
 
 
 class InviteScope(GuildScope):
-    """For members of the guild that the invite `code` leads to."""
+    """Admits members of the invite's guild."""
 
     @classmethod
     async def locate(cls, runtime: Runtime, caller: Principal, params: Params) -> int:
@@ -84,7 +84,7 @@ class InviteScope(GuildScope):
 
 
 class InviteeScope(GuildScope):
-    """For people with an invite, members or not. Guests have no permissions in the guild."""
+    """Admits any user with the invite code. Non-members have no permissions."""
 
     @classmethod
     async def locate(cls, runtime: Runtime, caller: Principal, params: Params) -> int:
@@ -171,7 +171,7 @@ async def list_channel_invites(scope: ChannelScope) -> list[InviteObject]:
 
 @operation("GET", "/guilds/{guild_id}/invites")
 async def list_guild_invites(scope: GuildScope) -> list[InviteObject]:
-    """Return the invites of a guild. The number of uses needs MANAGE_GUILD."""
+    """Return a guild's invites. The number of uses needs MANAGE_GUILD."""
     if not scope.permissions & (P.MANAGE_GUILD | P.VIEW_AUDIT_LOG):
         raise ApiError(MISSING_PERMISSIONS)
     can_manage = scope.has_permission(P.MANAGE_GUILD)
@@ -183,9 +183,9 @@ async def list_guild_invites(scope: GuildScope) -> list[InviteObject]:
 
 @operation("GET", "/invites/{code}")
 async def invite_resolve(scope: PublicScope, code: str, query: InviteQuery) -> InviteObject:
-    """Show where an invite leads. Anybody with its code can ask.
+    """Return an invite. No authentication is required.
 
-    The reply has the scheduled event of the query if members without roles see it.
+    The response includes the requested scheduled event if @everyone can see it.
     """
     invite, snapshot, _ = await find_invite(scope.runtime, code)
     counts = len(snapshot.members), len(snapshot.presences)
@@ -209,7 +209,7 @@ async def accept_invite(scope: InviteeScope, code: str) -> InviteObject:
     If the guild asks questions, the caller gets a join request instead.
     """
     runtime, caller_id = scope.runtime, scope.caller.user_id
-    # The guild's lock is held, so of two people at once the second sees the first one's use.
+    # The guild lock is held, so concurrent joins cannot exceed the use limit.
     invite, snapshot, vanity = await find_invite(runtime, code)
     if invite.guild_id != scope.guild.id or "INVITES_DISABLED" in scope.guild.features:
         raise ApiError(UNKNOWN_INVITE)
@@ -225,23 +225,23 @@ async def accept_invite(scope: InviteeScope, code: str) -> InviteObject:
 
 
 async def validate_registration_invite(runtime: Runtime, code: str, *, needed: bool) -> None:
-    """Refuse an invite that a new account could not accept. `needed`: accounts need an invite."""
+    """Reject an invite that a new account could not accept. `needed` means invite-only signup."""
     invite, snapshot, vanity = await find_invite(runtime, code)
     if "INVITES_DISABLED" in snapshot.required_guild.features:
         raise ApiError(UNKNOWN_INVITE)
     if invite.targeted:
         raise ApiError(NOT_INVITED)
     if needed and vanity is not None:
-        raise ApiError(REGISTRATION_CLOSED)  # Anybody can guess a vanity address.
+        raise ApiError(REGISTRATION_CLOSED)  # Anyone can guess a vanity URL.
     require_invites_enabled(snapshot, runtime.wall_ms())
 
 
 async def find_invite(runtime: Runtime, code: str) -> tuple[Invite, Snapshot, VanityUrl | None]:
-    """Return a valid invite with its guild. A vanity address is returned as an invite too."""
+    """Return a valid invite with its guild. A vanity URL is returned as an invite too."""
     invite = await runtime.metadata.invite(code)
     vanity = None if invite else await runtime.metadata.vanity_url(code.lower())
     found = invite or vanity
-    # The guild may belong to another process. Its copy is enough, because nothing is changed.
+    # This may be a replica, which is fine for reading.
     snapshot = None if found is None else (await runtime.load_aggregate(found.guild_id)).snapshot
     if snapshot is not None and vanity is not None:
         landing = Invite(
@@ -277,7 +277,7 @@ def first_open_channel(snapshot: Snapshot) -> int:
 async def _join_options(
     scope: InviteeScope, invite: Invite, vanity: VanityUrl | None
 ) -> JoinOptions:
-    """Return what joining by an invite brings and changes. Refuse people whom it does not name."""
+    """Return the join options for an invite. Reject users who are not on its target list."""
     if vanity is not None:
         return JoinOptions(
             invite_code=vanity.code, store_only=[replace(vanity, uses=vanity.uses + 1)]
@@ -287,7 +287,7 @@ async def _join_options(
         targets = await scope.runtime.metadata.invite_targets(invite.code)
         if targets is None or scope.caller.user_id not in targets.user_ids:
             raise ApiError(NOT_INVITED)
-        # A raider who is a member already could list the others.
+        # Otherwise a raider who has already joined could exempt the others.
         inviter = scope.snapshot.members.get(invite.inviter_id or 0)
         permissions = (
             0 if inviter is None else resolve_permissions(scope.snapshot, inviter, None, now)

@@ -1,4 +1,4 @@
-"""The one path by which a person joins a guild: invite, vanity address, discovery or OAuth2."""
+"""Joining a guild. Invites, vanity URLs, discovery and OAuth2 all go through here."""
 
 from collections.abc import Sequence
 from contextlib import suppress
@@ -51,29 +51,29 @@ NO_JOIN_MESSAGES = 1 << 0
 
 
 class JoinOptions(Struct, frozen=True, kw_only=True):
-    """How a person comes in, and what changes in the same commit, such as an invite's uses."""
+    """How a user joins, and what else to commit, such as an invite's use count."""
 
     invite_code: str | None = None
     inviter_id: int | None = None
     role_ids: tuple[int, ...] = ()
     """Roles from the inviter, who must still be able to give them."""
     member: Member | None = None
-    """The new member, if a bot adds the person with a profile of its choice."""
+    """The new member, if a bot adds the user with a profile of its choice."""
     temporary: bool = False
     expected: bool = False
-    """Whether a manager named this person, who then is no part of a raid."""
+    """Whether a manager invited this specific user, which exempts them from raid protection."""
     approved: bool = False
-    """Whether a moderator approved the person's request, which no pause and no rule stops."""
+    """Whether a moderator approved the join request, which bypasses pauses and screening."""
     store_only: Sequence[Entity] = ()
     delete: Sequence[Entity] = ()
     audit: Sequence[AuditDraft] = ()
 
 
 async def join_guild(scope: GuildScope, user_id: int, options: JoinOptions) -> Member | None:
-    """Add a person who is no member yet, or return None if the person must apply first.
+    """Add a new member, or return None if the user must apply first.
 
-    The caller holds the guild's lock. The new member is held back if the guild has rules to accept
-    or a raid is going on.
+    The caller must hold the guild lock. The member is put on hold if the guild has rules to accept
+    or is being raided.
     """
     runtime = scope.runtime
     await _validate_join(scope, user_id, options)
@@ -125,11 +125,11 @@ async def join_guild(scope: GuildScope, user_id: int, options: JoinOptions) -> M
     save: list[Entity] = [member]
     events: list[Event] = [GuildMemberAdd(member)]
     if holds & Hold.QUEUE and not scope.guild.raid_detected_at_ms:
-        # Moderators see the queue only while the guild has this time.
+        # Moderators see the queue only while this timestamp is set.
         save.append(replace(scope.guild, raid_detected_at_ms=now))
         events.append(GuildUpdate())
     if stale := without_access(scope.snapshot.channels.values(), {user_id}):
-        # Older versions and restored channels keep the personal access of former members.
+        # Older versions and restored channels can leave overwrites for former members.
         await scope.commit(save=stale, events=[*map(ChannelUpdate, stale)])
     await scope.commit(
         save=save,
@@ -139,7 +139,7 @@ async def join_guild(scope: GuildScope, user_id: int, options: JoinOptions) -> M
         events=events,
     )
     if settings.default_guilds_restricted:
-        # In a task, because other calls take the user's lock before the guild's.
+        # Use a task to avoid a deadlock: other calls take the user lock before the guild lock.
         params = {"user_id": user_id, "guild_id": member.guild_id}
         runtime.tasks.start(
             dispatch(runtime, OPERATIONS["restrict_guild"], SYSTEM, params), name="restrict-guild"
@@ -149,7 +149,7 @@ async def join_guild(scope: GuildScope, user_id: int, options: JoinOptions) -> M
 
 
 def require_invites_enabled(snapshot: Snapshot, wall_ms: int, *, by_bot: bool = False) -> None:
-    """Raise 40069 if moderators have paused invites. Turning them off for good spares bots."""
+    """Raise 40069 if invites are paused. INVITES_DISABLED does not stop bots from adding users."""
     guild = snapshot.required_guild
     disabled = "INVITES_DISABLED" in guild.features and not by_bot
     if disabled or (guild.invites_disabled_until_ms or 0) > wall_ms:
@@ -157,7 +157,7 @@ def require_invites_enabled(snapshot: Snapshot, wall_ms: int, *, by_bot: bool = 
 
 
 async def _validate_join(scope: GuildScope, user_id: int, options: JoinOptions) -> None:
-    """Raise a refusal if a person is banned, or if a pause or a limit keeps them out."""
+    """Raise an error if a user is banned, or if a pause or a limit keeps them out."""
     metadata, now = scope.runtime.metadata, scope.runtime.wall_ms()
     if await metadata.bans_for_users(scope.guild.id, [user_id]):
         raise ApiError(BANNED)
@@ -176,7 +176,7 @@ async def _validate_join(scope: GuildScope, user_id: int, options: JoinOptions) 
 
 
 async def _start_join_request(scope: GuildScope, user_id: int, options: JoinOptions) -> None:
-    """Store an empty join request. A person who has one already does not use up the invite."""
+    """Store an empty join request. A user who has one already does not use up the invite."""
     existing = await scope.runtime.metadata.user_join_request(scope.guild.id, user_id)
     if existing is None or existing.status == APPROVED:
         request = JoinRequest(
@@ -191,7 +191,7 @@ async def _start_join_request(scope: GuildScope, user_id: int, options: JoinOpti
 
 
 async def _active_timeout_ms(scope: GuildScope, user_id: int) -> int | None:
-    """Return the end of a timeout from an earlier stay. The audit log has each change of one."""
+    """Return the end of a timeout from a previous membership, according to the audit log."""
     now, before = scope.runtime.wall_ms(), None
     while page := await scope.runtime.metadata.audit_entries(
         scope.guild.id, 200, before=before, target_id=user_id
@@ -208,7 +208,7 @@ async def _active_timeout_ms(scope: GuildScope, user_id: int) -> int | None:
 
 
 def _grantable_roles(snapshot: Snapshot, options: JoinOptions, wall_ms: int) -> tuple[int, ...]:
-    """Return those roles of an invite that its inviter could give by hand now."""
+    """Return the invite's roles that the inviter could still assign manually."""
     inviter = snapshot.members.get(options.inviter_id or 0) if options.role_ids else None
     if (
         inviter is None
@@ -235,5 +235,5 @@ async def post_join_message(scope: GuildScope, member: Member) -> None:
         content="",
     )
     entry = LogEntry(EntryKind.CREATE, channel.id, message.id, encode_record(message))
-    with suppress(ApiError):  # The greeting is optional: with a full disk, people can still join.
+    with suppress(ApiError):  # The greeting is optional: with a full disk, users can still join.
         await runtime.append(scope.aggregate, entry, MessageCreate(message))

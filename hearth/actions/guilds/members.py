@@ -48,10 +48,10 @@ from hearth.core.text.words import fold
 from hearth.runtime.scopes import AuditDraft, GuildScope
 
 MEMBERS_INTENT_FLAGS = 1 << 14 | 1 << 15
-"""Application flags. Each of them allows the intent GUILD_MEMBERS."""
+"""Either of these application flags enables the GUILD_MEMBERS intent."""
 
 SEARCH_BATCH_SIZE = 2000
-"""Number of members that a search reads in one step of the event loop."""
+"""Members scanned between yields to the event loop."""
 
 
 @operation("GET", "/guilds/{guild_id}/members/{user_id}", anywhere=True)
@@ -62,7 +62,7 @@ async def get_guild_member(scope: GuildScope, user_id: int) -> MemberObject:
 
 @operation("PATCH", "/guilds/{guild_id}/members/{user_id}", commits=True)
 async def update_guild_member(scope: GuildScope, user_id: int, body: MemberPatch) -> MemberObject:
-    """Change a member of lower rank. Each field needs its own permission."""
+    """Update a member of lower rank. Each field needs its own permission."""
     member = scope.get_member(user_id)
     values: dict[str, Any] = {}
     if body.nick is not UNSET:
@@ -78,7 +78,7 @@ async def update_guild_member(scope: GuildScope, user_id: int, body: MemberPatch
         values["communication_disabled_until_ms"] = _validate_timeout(scope, member, body)
     if body.flags is not UNSET:
         require_flag_permission(scope)
-        # Clients can set only the flag BYPASSES_VERIFICATION.
+        # Clients can set only the BYPASSES_VERIFICATION flag.
         values["flags"] = (member.flags & ~4) | ((body.flags or 0) & 4)
         if values["flags"] & BYPASSES_VERIFICATION:
             values["holds"] = member.holds & ~Hold.RULES
@@ -152,7 +152,6 @@ def _require_higher_rank(scope: GuildScope, member: Member) -> None:
 
 
 def member_audit_changes(before: Member, after: Member) -> list[FieldChange]:
-    """Return the differences between two states of a member for the audit log."""
     audit_changes = diff_fields(before, after, ("nick", "flags", "mute", "deaf"))
     old, new = before.communication_disabled_until_ms, after.communication_disabled_until_ms
     audit_changes.append(
@@ -173,7 +172,7 @@ async def get_my_guild_member(scope: GuildScope) -> MemberObject:
 
 @operation("PATCH", "/guilds/{guild_id}/members/@me", commits=True, body_bytes=IMAGE_BODY_BYTES)
 async def update_my_guild_member(scope: GuildScope, body: MyMemberPatch) -> MemberObject:
-    """Change the caller's profile in a guild. A new nickname needs CHANGE_NICKNAME."""
+    """Update the caller's profile in a guild. A new nickname needs CHANGE_NICKNAME."""
     values: dict[str, Any] = {}
     if body.nick is not UNSET:
         values["nick"] = body.nick or None
@@ -195,7 +194,7 @@ async def update_my_guild_member(scope: GuildScope, body: MyMemberPatch) -> Memb
 
 @operation("PATCH", "/guilds/{guild_id}/members/@me/nick", commits=True)
 async def update_my_nick(scope: GuildScope, body: MyNick) -> MyNick:
-    """Change the caller's nickname. Deprecated by update_my_guild_member."""
+    """Update the caller's nickname. Deprecated by update_my_guild_member."""
     values = {} if body.nick is UNSET else {"nick": body.nick or None}
     return MyNick(nick=(await _update_own_member(scope, values)).nick)
 
@@ -242,7 +241,7 @@ def _render_member(scope: GuildScope, member: Member) -> MemberObject:
 
 @operation("GET", "/guilds/{guild_id}/members", rate=Rate(10, per=10), anywhere=True)
 async def list_guild_members(scope: GuildScope, query: MembersQuery) -> list[MemberObject]:
-    """Return members by ID. Bots need the intent GUILD_MEMBERS."""
+    """Return members by ID. Bots need the GUILD_MEMBERS intent."""
     await require_members_intent(scope)
     after = query.after
     found = nsmallest(query.limit, (i for i in scope.snapshot.members if i > after))
@@ -259,7 +258,7 @@ async def require_members_intent(scope: GuildScope) -> None:
 
 @operation("GET", "/guilds/{guild_id}/members/search", rate=Rate(10, per=10), anywhere=True)
 async def search_guild_members(scope: GuildScope, query: MemberSearchQuery) -> list[MemberObject]:
-    """Return members whose username, display name or nickname starts with a text."""
+    """Search members by a prefix of their username, display name or nickname."""
     return [
         _render_member(scope, member)
         for member in await find_members_by_prefix(scope, query.query, query.limit)
@@ -269,9 +268,9 @@ async def search_guild_members(scope: GuildScope, query: MemberSearchQuery) -> l
 async def find_members_by_prefix(scope: GuildScope, prefix: str, limit: int) -> list[Member]:
     """Return up to `limit` members whose username, display name or nickname starts with `prefix`.
 
-    Other work runs in between, because a large guild takes tens of milliseconds.
+    This yields to the event loop, because a large guild takes tens of milliseconds.
     """
-    prefix = fold(prefix) or prefix  # An invisible query must not list everybody.
+    prefix = fold(prefix) or prefix  # An invisible query must not list everyone.
     found: list[Member] = []
     # A copy, because members can join and leave meanwhile.
     for number, member in enumerate(list(scope.snapshot.members.values()), 1):

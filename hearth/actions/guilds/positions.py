@@ -65,10 +65,10 @@ async def bulk_update_guild_roles(
 
 @operation("POST", "/guilds/{guild_id}/roles/{role_id}/move", needs=P.MANAGE_ROLES, commits=True)
 async def move_guild_role(scope: GuildScope, role_id: int, body: RoleMove) -> list[RoleObject]:
-    """Move a role to the place of another, and return all roles.
+    """Move a role to another role's position, and return all roles.
 
-    New roles share one position, so even roles above the caller may need new numbers. Their order
-    stays the same.
+    New roles share a position, so roles above the caller may be renumbered. Their order is
+    preserved.
     """
     role, target = (
         scope.get_role(role_id, UNKNOWN_ROLE),
@@ -125,7 +125,7 @@ async def guild_role_member_counts(scope: GuildScope) -> dict[str, int]:
 async def bulk_update_guild_channels(
     scope: GuildScope, body: Annotated[list[ChannelPosition], Meta(max_length=MAX_GUILD_CHANNELS)]
 ) -> None:
-    """Move channels within and between categories: all of them or none."""
+    """Move channels within and between categories, atomically."""
     channels = scope.snapshot.channels
     moved: dict[int, Channel] = {}
     for index, item in enumerate(body):
@@ -166,7 +166,7 @@ async def bulk_update_guild_channels(
 
 
 def _require_category_capacity(scope: GuildScope, moved: dict[int, Channel]) -> None:
-    """Refuse if one request moves too many channels into a category."""
+    """Raise if one request moves too many channels into a category."""
     after = [moved.get(channel.id, channel) for channel in scope.snapshot.channels.values()]
     counts = Counter(channel.parent_id for channel in after)
     for parent_id in {channel.parent_id for channel in moved.values()} - {None}:

@@ -1,4 +1,4 @@
-"""Raises the alarm of a raid: holds its newcomers back and alerts the moderators."""
+"""Raid detection: queues new members and alerts the moderators."""
 
 import logging
 from contextlib import suppress
@@ -31,10 +31,10 @@ from hearth.runtime.scopes import AuditDraft, GuildScope
 logger = logging.getLogger(__name__)
 
 ALARM_DURATION_MS = HOUR_MS
-"""Time for which newcomers wait in the queue after an alarm."""
+"""How long newcomers wait in the queue after an alarm."""
 
 RAID_MODERATOR_PERMISSIONS = P.ADMINISTRATOR | P.KICK_MEMBERS
-"""Each of these permissions lets a member decide about the queue."""
+"""Either permission lets a member manage the raid queue."""
 
 ALERT_SENDER_NAME = "Hearth"
 """The name above an alert."""
@@ -46,14 +46,14 @@ def is_raid_active(guild: Guild, wall_ms: int) -> bool:
 
 
 def get_join_meter(scope: GuildScope) -> JoinMeter:
-    """Return the recent joins of the guild. Only its owner process counts them."""
+    """Return the guild's recent joins. Only the leader counts them."""
     if scope.aggregate.joins is None:
         scope.aggregate.joins = JoinMeter()
     return scope.aggregate.joins
 
 
 def get_join_baseline(scope: GuildScope) -> JoinBaseline:
-    """Return the guild's normal, which is measured at most once an hour."""
+    """Return the guild's normal join rate, recomputed at most hourly."""
     meter, now = get_join_meter(scope), scope.runtime.wall_ms()
     if meter.baseline is None or meter.baseline.wall_ms < now - HOUR_MS:
         members = scope.snapshot.members.values()
@@ -62,13 +62,13 @@ def get_join_baseline(scope: GuildScope) -> JoinBaseline:
 
 
 def queued_members(scope: GuildScope) -> list[Member]:
-    """Return the members who wait in the queue, the earliest first."""
+    """Return the members who wait in the queue, earliest first."""
     found = [member for member in scope.snapshot.members.values() if member.holds & Hold.QUEUE]
     return sorted(found, key=lambda member: (member.joined_at_ms, member.user_id))
 
 
 def count_queued_members(scope: GuildScope) -> int:
-    """Return how many newcomers of the last hour wait, without a look at every member."""
+    """Count the queued members who joined in the last hour, without scanning all members."""
     members = scope.snapshot.members
     recent = [
         members[newcomer] for newcomer in get_join_meter(scope).newcomers if newcomer in members
@@ -77,7 +77,7 @@ def count_queued_members(scope: GuildScope) -> int:
 
 
 async def count_join(scope: GuildScope, user_id: int) -> bool:
-    """Count a person who is about to join; return whether the person must wait in the queue."""
+    """Count a user who is about to join; return whether the user must wait in the queue."""
     now = scope.runtime.wall_ms()
     if now >= (scope.guild.raid_counts_from_ms or 0) or is_raid_active(scope.guild, now):
         get_join_meter(scope).record_join(user_id, now)
@@ -87,7 +87,7 @@ async def count_join(scope: GuildScope, user_id: int) -> bool:
 
 @operation(name="judge_newcomers", commits=True)
 async def judge_newcomers(scope: GuildScope) -> None:
-    """Raise the alarm if the people who just joined write too much."""
+    """Raise the alarm if the users who just joined write too much."""
     if scope.caller.kind != "system":
         raise ApiError(UNAUTHORIZED)
     await _detect_raid(scope)
@@ -118,7 +118,7 @@ async def raise_alarm(scope: GuildScope, suspects: list[int], *, manual: bool = 
     change = FieldChange("raid_protection_until", None, timestamp(now + ALARM_DURATION_MS))
     await scope.commit(
         save=[guild, *held],
-        # An automatic alarm has no entry, which would name the last newcomer as its cause.
+        # An automatic alarm gets no audit entry, because that would blame the last user to join.
         audit=[AuditDraft(AuditAction.GUILD_UPDATE, guild.id, [change])] if manual else [],
         events=[GuildUpdate(), *(GuildMemberUpdate(each) for each in held)],
     )

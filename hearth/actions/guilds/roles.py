@@ -61,7 +61,7 @@ AUDITED_FIELDS = (
 
 @operation("GET", "/guilds/{guild_id}/roles", anywhere=True)
 async def list_guild_roles(scope: GuildScope) -> list[RoleObject]:
-    """Return the roles of a guild."""
+    """Return a guild's roles."""
     return [role_object(role) for role in scope.snapshot.roles.values()]
 
 
@@ -108,7 +108,7 @@ async def create_guild_role(scope: GuildScope, body: RoleCreate) -> RoleObject:
     body_bytes=IMAGE_BODY_BYTES,
 )
 async def update_guild_role(scope: GuildScope, role_id: int, body: RolePatch) -> RoleObject:
-    """Change a role below the caller's highest role."""
+    """Update a role below the caller's highest role."""
     before = scope.get_role(role_id, UNKNOWN_ROLE)
     require_role_below_caller(scope, before)
     values = body.values()
@@ -166,7 +166,7 @@ def plan_role_removal(
 ) -> tuple[list[Entity], list[Event]]:
     """Return the members and channels that change if roles are deleted, and the events.
 
-    Members who are `leaving` in the same commit are left out.
+    Members who are `leaving` in the same commit are omitted.
     """
     deleted_ids = frozenset(role_ids)
     save: list[Entity] = []
@@ -212,7 +212,7 @@ async def add_guild_member_role(scope: GuildScope, user_id: int, role_id: int) -
     commits=True,
 )
 async def delete_guild_member_role(scope: GuildScope, user_id: int, role_id: int) -> None:
-    """Take a role from a member. Nothing changes if the member lacks it."""
+    """Remove a role from a member. Does nothing if the member does not have it."""
     member = scope.get_member(user_id)
     role = _require_assignable_role(scope, role_id)
     if role_id in member.roles:
@@ -250,7 +250,7 @@ def role_audit(member: Member, added: list[Role], removed: list[Role]) -> AuditD
 
 
 def _require_assignable_role(scope: GuildScope, role_id: int) -> Role:
-    """Return a role that the caller may give and take, or raise a refusal."""
+    """Return a role that the caller may assign and remove."""
     role = scope.get_role(role_id, UNKNOWN_ROLE)
     if role_id == scope.guild.id or role.managed:
         raise ApiError(INVALID_ROLE)
@@ -261,7 +261,7 @@ def _require_assignable_role(scope: GuildScope, role_id: int) -> Role:
 def check_role_change(
     scope: GuildScope, before: tuple[int, ...], after: tuple[int, ...]
 ) -> tuple[list[Role], list[Role]]:
-    """Return the roles given and taken; raise a refusal if the caller may not change one."""
+    """Return the added and removed roles. Raise if the caller may not change one of them."""
     added = [_require_assignable_role(scope, role_id) for role_id in after if role_id not in before]
     removed = [
         _require_assignable_role(scope, role_id) for role_id in before if role_id not in after
@@ -282,7 +282,6 @@ def _require_grantable(scope: GuildScope, permissions: int) -> None:
 
 
 def role_audit_changes(before: Role | None, after: Role | None) -> list[FieldChange]:
-    """Return the differences between two states of a role for the audit log."""
     return [
         FieldChange(c.key, _audit_value(c.key, c.old), _audit_value(c.key, c.new))
         for c in diff_fields(before, after, AUDITED_FIELDS)

@@ -1,6 +1,6 @@
-"""The check of automod, which every path of posting, editing and naming calls.
+"""Automod screening for all posts, edits and names.
 
-A rule that fails is skipped and reported to the moderators. A fault never refuses a text.
+Rules fail open: one that raises is skipped and reported to the moderators.
 """
 
 import asyncio
@@ -34,18 +34,19 @@ from hearth.core.text.message_parts import message_parts
 from hearth.runtime.scopes import ChannelScope, GuildScope
 
 MAX_INLINE_PARSE_LENGTH = 8000
-"""Characters from which a message is parsed in a thread. Embeds can have 120,000 in their URLs."""
+"""Longer messages are parsed in a thread. Embed URLs alone can total 120,000 characters."""
 
 SLOW_MATCH_S = 0.02
-"""Seconds of matching from which a guild's texts are matched in a thread for a minute."""
+"""After a match this slow, the guild's matching moves to a thread for a minute."""
 
 
 async def screen_message(
     scope: ChannelScope, message: Message, before: Message | None = None
 ) -> None:
-    """Refuse a message with 200000 if a rule blocks it. Of an edit, the changed parts count.
+    """Raise 200000 if a rule blocks a message. For an edit, only changed parts are checked.
 
-    Other catches wait in `scope.caught` until the message is stored: then call `flag_message`.
+    Non-blocking matches are left in `scope.automod_matches`. Call `flag_message` after storing the
+    message.
     """
     old = set(message_parts(before)) if before else ()
     submission = Submission(part for part in message_parts(message) if part not in old)
@@ -55,7 +56,7 @@ async def screen_message(
 
 
 async def flag_message(scope: ChannelScope, message_id: int) -> None:
-    """Take the actions of the rules that caught a message without blocking it."""
+    """Run the actions of rules that matched a message without blocking it."""
     violations, scope.automod_matches = scope.automod_matches, ()
     await execute_actions(
         scope, scope.caller.user_id, violations, ViolationLocation(scope.channel, message_id)
@@ -63,7 +64,7 @@ async def flag_message(scope: ChannelScope, message_id: int) -> None:
 
 
 async def screen_title(scope: ChannelScope, thread: Channel) -> None:
-    """Refuse the name of a new or renamed thread with 200001 if a rule blocks it."""
+    """Reject the name of a new or renamed thread with 200001 if a rule blocks it."""
     # A private thread is secret even before it exists.
     channel = thread if thread.type == ChannelType.PRIVATE_THREAD else scope.channel
     await screen_texts(scope, channel, thread.name)
@@ -72,9 +73,9 @@ async def screen_title(scope: ChannelScope, thread: Channel) -> None:
 async def screen_texts(
     scope: GuildScope, channel: Channel | None, *texts: object, old: Sequence[object] = ()
 ) -> None:
-    """Refuse texts such as a status or an event with 200001 if a rule blocks one.
+    """Raise 200001 if a rule blocks text such as a status or an event name.
 
-    Values that are no strings, or are among the `old` ones, are skipped.
+    Non-strings and values in `old` are skipped.
     """
     if scope.snapshot.automod_rules:
         new = (text for text in texts if isinstance(text, str) and text not in old)
@@ -92,7 +93,7 @@ async def _screen(
     *,
     edit: bool,
 ) -> Sequence[Violation]:
-    """Return the catches in a submission. If one of them blocks, take all actions and refuse."""
+    """Return a submission's violations. If one blocks it, run all actions and raise."""
     violations = await _find_violations(scope, channel, submission, edit=edit)
     for violation in violations:
         if (block := violation.rule.find_action(ActionType.BLOCK_MESSAGE)) is not None:
@@ -129,7 +130,7 @@ async def _find_violations(
         match = None
         try:
             if rule.trigger_type in KEYWORD_TRIGGERS:
-                # Nearly all texts are harmless, and then nobody needs to know about exemptions.
+                # Check exemptions last, because almost no text matches.
                 found = await _find_words(scope, rule, submission)
                 match = (
                     found
@@ -193,7 +194,7 @@ async def _find_words(
 
 
 async def has_external_invite(scope: GuildScope, submission: Submission) -> bool:
-    """Return whether a text has an invite link that does not lead into this guild."""
+    """Return whether a string has an invite link that does not lead into this guild."""
     for code in find_invite_codes(submission):
         if code.lower() != scope.guild.vanity_code:
             invite = await scope.runtime.metadata.invite(code)
@@ -203,9 +204,9 @@ async def has_external_invite(scope: GuildScope, submission: Submission) -> bool
 
 
 async def screen_profile(scope: GuildScope, member: Member, *, renamed: bool = True) -> Member:
-    """Return a member who is about to be saved: held back if a rule blocks their name, else free.
+    """Return a member with the automod hold set or cleared, depending on their names.
 
-    Call this after a join, and after a change of names (`renamed`) or of roles.
+    Call this before saving a join, a name change (`renamed`) or a role change.
     """
     if not scope.snapshot.automod_rules and not member.holds:
         return member
@@ -219,7 +220,7 @@ async def screen_profile(scope: GuildScope, member: Member, *, renamed: bool = T
 async def find_profile_violation(
     scope: GuildScope, member: Member, rules: Sequence[AutomodRule] | None = None
 ) -> Violation | None:
-    """Return the catch in a member's names by the guild's rules, or by `rules`."""
+    """Check a member's names against `rules`, which default to the guild's."""
     user = scope.aggregate.user(member.user_id)
     for rule in scope.snapshot.automod_rules.values() if rules is None else rules:
         if not rule.enabled or rule.trigger_type != Trigger.MEMBER_PROFILE:
@@ -241,7 +242,7 @@ async def find_profile_violation(
 
 
 def with_hold(member: Member, violation: Violation | None) -> Member:
-    """Return a member with automod's hold if the catch blocks them, and otherwise without."""
+    """Set the automod hold if the violation blocks the member, and clear it otherwise."""
     if violation is not None and violation.rule.find_action(ActionType.BLOCK_INTERACTION):
         return replace(member, holds=member.holds | Hold.AUTOMOD, flags=member.flags | QUARANTINED)
     if not member.holds & Hold.AUTOMOD:

@@ -1,4 +1,4 @@
-"""Takes the actions of automod's rules: alerts, timeouts, audit entries and events."""
+"""Automod actions: alerts, timeouts, audit entries and events."""
 
 import asyncio
 import logging
@@ -39,7 +39,7 @@ from hearth.runtime.scopes import GuildScope
 logger = logging.getLogger(__name__)
 
 ERROR_REPORT_INTERVAL_S = 24 * 3600
-"""Seconds between two reports about faults of the same rule."""
+"""Minimum time between error reports for the same rule."""
 
 _AUDIT_ACTIONS = {
     ActionType.BLOCK_MESSAGE: AuditAction.AUTO_MODERATION_BLOCK_MESSAGE,
@@ -50,10 +50,10 @@ _AUDIT_ACTIONS = {
 
 
 class ViolationLocation(Struct, frozen=True, gc=False):
-    """The place of a caught text. Titles and blocked messages have no `message_id`."""
+    """Where a violation occurred. Titles and blocked messages have no `message_id`."""
 
     channel: Channel | None
-    """None for a text of the whole guild, such as a bio."""
+    """None for guild-wide text, such as a bio."""
     message_id: int | None = None
     blocked: bool = False
 
@@ -64,7 +64,7 @@ class ViolationLocation(Struct, frozen=True, gc=False):
 
     @property
     def is_private(self) -> bool:
-        """Whether only the members of a private thread may know the place."""
+        """Whether the location is a private thread, which only its members may know about."""
         return self.channel is not None and self.channel.type == ChannelType.PRIVATE_THREAD
 
 
@@ -82,7 +82,7 @@ async def execute_actions(
     violations: Sequence[Violation],
     location: ViolationLocation | None,
 ) -> None:
-    """Take all actions of the rules that caught a user's text, or without `location` their name."""
+    """Run the actions for a user's violations. `location` is None for a profile violation."""
     for violation in violations:
         for action in violation.rule.actions:
             try:
@@ -138,7 +138,7 @@ def _audit_entry(
     options: dict[str, str],
     change: FieldChange | None = None,
 ) -> AuditEntry:
-    """Return the audit entry of an action. As on Discord, the caught user is its actor too."""
+    """Build an action's audit entry. As on Discord, the offender is also its actor."""
     entry = AuditEntry(
         id=scope.runtime.make_id(),
         guild_id=scope.guild.id,
@@ -161,7 +161,7 @@ async def _post_alert(
     action: RuleAction,
     location: ViolationLocation | None,
 ) -> int:
-    """Post an alert as Discord does, as a system message of the caught user; return its ID."""
+    """Post an alert and return its ID. As on Discord, the offender is its author."""
     if action.channel_id not in scope.snapshot.channels:
         raise LookupError("The channel for its alerts was deleted.")
     rule, match = violation.rule, violation.match
@@ -208,9 +208,9 @@ async def _post_alert(
 
 
 def _can_quote(scope: GuildScope, rule: AutomodRule, location: ViolationLocation) -> bool:
-    """Return whether an alert may show a text and its place.
+    """Return whether an alert may quote the text and its location.
 
-    A rule must not copy a channel for somebody who cannot read it, and never a private thread.
+    A rule must never leak a private thread, or a channel that its editor cannot read.
     """
     if location.channel is None:
         return True
@@ -233,14 +233,14 @@ async def _time_out(scope: GuildScope, rule: AutomodRule, request: AutomodTimeou
             await report_rule_error(scope, rule, exc)
 
     task = scope.runtime.tasks.start(commit(), name="automod-timeout")
-    # The caller may hold the lock itself, such as for a new thread. The timeout follows then.
+    # Waiting would deadlock if the caller holds the lock, as when it creates a thread.
     if not scope.aggregate.call_state.lock.locked():
         await asyncio.shield(task)
 
 
 @operation(name="time_out_caught", commits=True)
 async def time_out_caught(scope: GuildScope, body: AutomodTimeout) -> None:
-    """Time out a member whom a rule has caught. A longer timeout stays."""
+    """Time out a member for an automod violation. A longer timeout is not shortened."""
     if scope.caller.kind != "system":
         raise ApiError(UNAUTHORIZED)
     member, wall_ms = scope.snapshot.members.get(body.user_id), scope.runtime.wall_ms()
@@ -259,11 +259,11 @@ async def time_out_caught(scope: GuildScope, body: AutomodTimeout) -> None:
         await scope.commit(save=[after, entry], events=events)
 
 
-# Faults
+# Rule errors
 
 
 async def report_rule_error(scope: GuildScope, rule: AutomodRule, error: Exception) -> None:
-    """Put the fault of a rule into the moderators' queue of reports, once a day. Never raises."""
+    """Report a failing rule to the moderation queue, at most daily. Never raises."""
     faults, now = scope.aggregate.automod.error_reported_at, scope.runtime.clock.now()
     if now < faults.get(rule.id, -ERROR_REPORT_INTERVAL_S) + ERROR_REPORT_INTERVAL_S:
         return
@@ -288,8 +288,6 @@ async def report_rule_error(scope: GuildScope, rule: AutomodRule, error: Excepti
     try:
         await scope.runtime.write([report])
     except Exception:  # noqa: BLE001 - the database may be the fault itself
-        faults[rule.id] = (
-            now - ERROR_REPORT_INTERVAL_S + 60
-        )  # Try again with a fault after a minute.
+        faults[rule.id] = now - ERROR_REPORT_INTERVAL_S + 60  # Allow another report in a minute.
     else:
         scope.publish([ReportsUpdate()])

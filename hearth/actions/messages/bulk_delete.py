@@ -1,4 +1,4 @@
-"""Deletes many messages at once: chosen ones, or those that a search of a channel finds."""
+"""Bulk deletion of messages, by ID or by scanning a channel."""
 
 import asyncio
 from collections.abc import Awaitable, Callable, Sequence
@@ -23,7 +23,7 @@ from hearth.runtime.scopes import AuditDraft, GuildScope, MessageScope
 T = TypeVar("T")
 
 PAGE_SIZE = 100
-"""Messages that are read at a time. One event names at most as many deleted ones."""
+"""Also the maximum number of IDs in one event."""
 
 MAX_BULK_DELETE_AGE_MS = 14 * 24 * 3_600_000
 """Maximum age for bulk deletion. Older messages must be deleted one by one."""
@@ -57,7 +57,7 @@ async def bulk_delete_messages(scope: MessageScope, body: BulkDelete) -> None:
 
 
 async def run_shielded(runtime: Runtime, work: Awaitable[T]) -> T:
-    """Return the result of work that goes on if the caller disconnects: readers must hear of it."""
+    """Run work to completion even if the caller disconnects, so that its events are published."""
 
     async def run() -> T | ApiError:
         try:
@@ -75,7 +75,7 @@ async def delete_with_undo(
     scope: GuildScope, channel_id: int, messages: Sequence[Message], action_of: UndoActionResolver
 ) -> list[int]:
     """Delete messages like `delete_messages`, with their files, and keep copies for an undo."""
-    if messages:  # The readers of an archived thread hear of it too.
+    if messages:  # Load archived threads, so that their readers get the event.
         await scope.runtime.archived_threads.load(scope.aggregate, channel_id)
     async with retain_for_undo(scope, messages, action_of) as to_delete:
         deleted_ids = await delete_messages(
@@ -92,8 +92,10 @@ async def delete_with_undo(
 
 
 async def channels_active_since(scope: GuildScope, oldest: int) -> list[int]:
-    """Return the channels and threads, also deleted ones, that may have IDs from `oldest` on."""
-    await catch_up(scope.runtime)  # The counters of threads tell which of them have new messages.
+    """Return the channels and threads, including deleted ones, that may have IDs from `oldest`
+    on.
+    """
+    await catch_up(scope.runtime)  # Thread counters show which threads have recent messages.
     metadata, guild_id, snapshot = scope.runtime.metadata, scope.guild.id, scope.snapshot
     archived = await metadata.thread_ids(guild_id, sent_after=oldest - 1)
     deleted = [channel.id for _, channel in await metadata.list_deleted_channels(guild_id)]
@@ -107,7 +109,7 @@ async def sweep_channel(
     should_delete: Callable[[Message], bool],
     action_of: UndoActionResolver,
 ) -> int:
-    """Delete the `should_delete` messages with IDs from `oldest` on; return their number."""
+    """Delete matching messages with IDs from `oldest` on, and return the count."""
     log, count = scope.runtime.log, 0
     last = log.last_id(channel_id)
     before = 0 if last is None else last + 1

@@ -1,4 +1,4 @@
-"""Components in a place: the senders that may use them, and the things that selects offer."""
+"""Who may send components, and what select menus offer in a channel."""
 
 from collections.abc import Mapping
 
@@ -10,7 +10,7 @@ from hearth.runtime.scopes import ChannelScope
 
 
 def require_bot_for_components(scope: ChannelScope, body: MessageFields) -> None:
-    """Refuse components from people: nothing would answer their buttons."""
+    """Reject components from human users, because no application would handle them."""
     if body.components and scope.caller.kind == "user":
         text = "Only bots and webhooks can send components."
         raise invalid_form((("components",), "COMPONENT_SENDER_NOT_ALLOWED", text))

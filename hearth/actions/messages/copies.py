@@ -40,7 +40,7 @@ async def copy_files(
 def with_content_of(copy: Message, source: Message, files: tuple[Attachment, ...]) -> Message:
     """Return `copy` with the content of `source`. `files` come from `copy_files`.
 
-    Buttons and selects are disabled, because no application would answer them.
+    Buttons and selects are disabled, because no application would handle them.
     """
 
     def remap_files(stored: bytes | None) -> bytes | None:

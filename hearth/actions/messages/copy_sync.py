@@ -1,8 +1,7 @@
-"""Empties the copies of deleted messages, titles and names, and refills them after an undo.
+"""Redacts copies of deleted messages, titles and names, and restores them after an undo.
 
-`core.erasure.as_copy` decides which messages are copies. `sync_copies` compares one with its source
-as it is now, so no operation has to remember its copies, and a repetition after a crash does no
-harm.
+`as_copy` decides which messages are copies. `sync_copies` compares each with the current state of
+its source, so it is idempotent and operations do not have to track their copies.
 """
 
 import asyncio
@@ -39,7 +38,7 @@ from hearth.runtime.runtime import Runtime
 logger = logging.getLogger(__name__)
 
 BACKFILL_CURSOR = "copies-backfill"
-"""The cursor with the last channel whose older messages were searched for copies."""
+"""The cursor that stores the last backfilled channel ID."""
 
 PAGE_SIZE = 400
 DEBOUNCE_S, RETRY_DELAY_S, POLL_INTERVAL_S = 1.0, 30.0, 600.0
@@ -63,7 +62,7 @@ async def follow_journal(runtime: Runtime, rows: list[JournalRow]) -> None:
 
 
 async def run_copy_sync(runtime: Runtime) -> None:
-    """Follow deletions of channels and accounts, which the journal lacks, until cancelled."""
+    """Watch for deleted channels and accounts, which the journal does not record."""
     wakeup = asyncio.Event()
 
     def wake(aggregate: object, before: object, commit: Commit) -> None:
@@ -130,7 +129,7 @@ async def _is_imported(runtime: Runtime, row: MessageCopy) -> bool:
 
 
 async def sync_copies(runtime: Runtime, rows: Iterable[MessageCopy]) -> None:
-    """Make these copies agree with their sources, in the log and in what is kept for an undo."""
+    """Sync copies with their sources, both in the log and in the undo store."""
     for row in rows:
         key = await runtime.aggregate_id_of(row.channel_id) or 0
         async with runtime.messages.undo_locks.setdefault(key, asyncio.Lock()):
@@ -192,7 +191,7 @@ async def _from_source(runtime: Runtime, row: MessageCopy, copy: Message) -> Mes
 async def _replace_message(
     runtime: Runtime, aggregate: Aggregate, before: Message, after: Message
 ) -> bool:
-    """Replace a message and tell its readers. Return False if it has changed meanwhile."""
+    """Replace a message and publish the update. Return False if it changed concurrently."""
     if after == before:
         return True
     await load_message_users(runtime, [after])

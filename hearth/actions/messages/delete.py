@@ -44,7 +44,7 @@ async def delete_message(scope: MessageScope, message_id: int) -> None:
     """
     deleted = scope.runtime.log.get(scope.channel.id, message_id) is None
     if deleted and await erase_undo_copies(scope, message_id) and scope.member is None:
-        return  # The operator learns of the success. For authors, the message was gone already.
+        return  # Report success to the operator. Authors get "Unknown Message" below.
     message = require_message(scope, message_id)
     if message.type in UNDELETABLE_TYPES:
         raise ApiError(SYSTEM_MESSAGE)

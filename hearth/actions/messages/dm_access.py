@@ -1,4 +1,4 @@
-"""Rules for messages in private channels: who may write to whom, and who sees the channel."""
+"""DM access: who may message whom, and whose DM list shows a channel."""
 
 from collections.abc import Iterable
 
@@ -23,10 +23,7 @@ MODERATOR_PERMISSIONS = P.KICK_MEMBERS | P.BAN_MEMBERS | P.MODERATE_MEMBERS | P.
 
 
 class OpenDmRequest(Struct):
-    """Body of open_private_channel: the users whose lists are to show the channel.
-
-    `new` means that the channel was just created and is in their lists already.
-    """
+    """The users whose DM lists should show a channel. With `new`, they already do."""
 
     user_ids: list[int]
     new: bool = False
@@ -54,9 +51,9 @@ async def can_send_dm(
 
 
 async def _is_restricted(runtime: Runtime, sender: User, recipient: User) -> bool:
-    """Return whether the reader's privacy settings end an earlier conversation.
+    """Return whether the recipient's privacy settings block an existing conversation.
 
-    This is also true without a shared guild. Otherwise the writer could leave it to get through.
+    This also applies without a shared guild, or the sender could leave the guild to get through.
     """
     settings = await load_user_settings(runtime, recipient.id)
     restricted = set(settings.restricted_guilds or ())
@@ -67,7 +64,7 @@ async def _is_restricted(runtime: Runtime, sender: User, recipient: User) -> boo
 
 
 async def _has_shared_guild(runtime: Runtime, sender: User, recipient: User) -> bool:
-    """Return whether a common guild allows a DM. Bots and moderators are always within reach."""
+    """Return whether a shared guild allows a DM. Bots and moderators are always reachable."""
     now = runtime.wall_ms()
     guilds = await runtime.metadata.shared_guilds(sender.id, recipient.id, now)
     for guild_id in (await load_user_settings(runtime, recipient.id)).restricted_guilds or ():
@@ -101,7 +98,7 @@ async def is_unsanctioned_in(runtime: Runtime, user_id: int, guild_ids: Iterable
 
 
 async def dm_denied_error(runtime: Runtime, sender: User, recipient: User) -> ApiError:
-    """Return the refusal of a DM. No reason names the reader's blocks or settings."""
+    """Return the error for a denied DM, without revealing the recipient's blocks or settings."""
     if recipient.is_deleted:
         return ApiError(CANNOT_MESSAGE_USER, {"reason": "account deleted"})
     if await runtime.relationships.get_type(sender.id, recipient.id) == RelationshipType.BLOCKED:
@@ -113,7 +110,7 @@ async def dm_denied_error(runtime: Runtime, sender: User, recipient: User) -> Ap
 
 
 async def require_dm_access(scope: ChannelScope) -> None:
-    """Refuse with 50007 if the caller may not write in this DM now. Groups are always open."""
+    """Raise 50007 if the caller may not write in this DM now. Groups are always open."""
     if scope.channel.type != ChannelType.DM or scope.member is None:
         return
     runtime = scope.runtime
@@ -125,7 +122,7 @@ async def require_dm_access(scope: ChannelScope) -> None:
 
 
 async def open_dm_for_all(scope: ChannelScope) -> None:
-    """Show a private channel in the lists of all its recipients, as each message does."""
+    """Show a DM in the lists of all its recipients, as each message does."""
     closed = [
         recipient.user_id for recipient in scope.snapshot.recipients.values() if not recipient.open
     ]
@@ -136,7 +133,7 @@ async def open_dm_for_all(scope: ChannelScope) -> None:
 async def open_dm_for(
     runtime: Runtime, channel_id: int, user_ids: list[int], *, new: bool = False
 ) -> DmChannelObject:
-    """Show a private channel in the lists of `user_ids`; return it as the first of them sees it."""
+    """Show a DM in the lists of `user_ids`; return it as the first of them sees it."""
     operation = OPERATIONS["open_private_channel"]
     params: dict[str, int | str] = {"channel_id": channel_id}
     return (await dispatch(runtime, operation, SYSTEM, params, OpenDmRequest(user_ids, new))).value

@@ -1,6 +1,6 @@
 """DMs and group DMs (Discord reference, "User" and "Channel").
 
-Operations that only clients of people call are described in discord-userdoccers, "Channels".
+discord-userdoccers, "Channels", documents the routes that only user clients call.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -107,7 +107,7 @@ async def _get_or_create_dm(runtime: Runtime, caller_id: int, other: int) -> int
             aggregate_id=channel_id,
         )
     except ConflictError:
-        # The other person opened it at the same time. Pairs are unique.
+        # The other user opened it concurrently. Pairs are unique.
         found = await runtime.metadata.dm_by_pair(pair)
         if found is None:
             raise ApiError(INVALID_RECIPIENTS) from None
@@ -130,7 +130,7 @@ async def _create_group(
 async def _create_bot_group(
     scope: UserScope, tokens: Sequence[str], nicks: Mapping[str, str | None]
 ) -> DmChannelObject:
-    """Create a group of a bot and the people who gave it these tokens."""
+    """Create a group of a bot and the users who gave it these tokens."""
     if len({*tokens}) >= MAX_GROUP_RECIPIENTS:
         raise ApiError(MAX_RECIPIENTS)
     recipient_ids = [
@@ -144,7 +144,7 @@ async def _create_bot_group(
 
 
 async def _resolve_join_token(scope: Scope, token: str) -> int:
-    """Return the person who gave the calling bot this token with `gdm.join`, or refuse."""
+    """Return the user who gave the calling bot this token with `gdm.join`, or reject."""
     if scope.caller.kind != "bot":
         raise ApiError(BOTS_ONLY)
     user_id = await require_grantor(scope.runtime, scope.caller.user_id, token, "gdm.join")
@@ -164,7 +164,7 @@ async def _open_group(
     channel = Channel(
         id=channel_id, guild_id=None, type=kind, name="", owner_id=caller_id, nicks=(*nicks,)
     )
-    # The group is in all lists at once. After a crash, a group in no list would be lost.
+    # Open it for everyone in the same commit, or a crash could leave it in nobody's list.
     listed = [
         replace(recipient, open=True)
         for recipient in _new_recipients(runtime, channel_id, (caller_id, *recipient_ids))
@@ -174,7 +174,7 @@ async def _open_group(
 
 
 async def _require_addable(runtime: Runtime, inviter: User, other: User) -> None:
-    """Refuse unless `inviter` may add `other` to a group. Discord allows this to friends only."""
+    """Raise unless `inviter` may add `other` to a group. Discord allows this to friends only."""
     if other.bot:
         raise ApiError(INVALID_RECIPIENTS)
     dm = await runtime.metadata.dm_by_pair(dm_pair_key(inviter.id, other.id))
@@ -189,10 +189,9 @@ def _new_recipients(runtime: Runtime, channel_id: int, user_ids: Sequence[int]) 
 
 @operation(name="open_private_channel", commits=True)
 async def open_private_channel(scope: ChannelScope, body: OpenDmRequest) -> DmChannelObject:
-    """Show a private channel in the lists of `user_ids`.
+    """Add a DM to the lists of `user_ids`, and return it as the first of them sees it.
 
-    Only the server calls this. A `new` channel is in the lists already, and its people are only
-    told. The reply is the channel as the first of them sees it.
+    A `new` channel is already listed, so this only publishes the events.
     """
     recipients = scope.snapshot.recipients
     known = [recipients[user_id] for user_id in body.user_ids if user_id in recipients]
@@ -216,7 +215,7 @@ async def open_private_channel(scope: ChannelScope, body: OpenDmRequest) -> DmCh
 
 @operation("GET", "/users/@me/channels")
 async def list_private_channels(scope: UserScope) -> list[DmChannelObject]:
-    """The DMs and group DMs in the caller's list, by ID; always empty for bots."""
+    """List the caller's open DMs and group DMs by ID. Always empty for bots."""
     if scope.caller.kind == "bot":
         return []
     caller_id = scope.caller.user_id
@@ -224,7 +223,7 @@ async def list_private_channels(scope: UserScope) -> list[DmChannelObject]:
 
 
 async def load_open_dms(runtime: Runtime, caller_id: int) -> list[DmChannel]:
-    """Return the private channels in a user's list by ID, and load their recipients into memory."""
+    """Return the DMs in a user's list by ID, and load their recipients into memory."""
     found = await runtime.metadata.open_dms(caller_id)
     await runtime.load_users({r.user_id for dm in found for r in dm.recipients})
     return found
@@ -233,7 +232,7 @@ async def load_open_dms(runtime: Runtime, caller_id: int) -> list[DmChannel]:
 def render_dms(
     runtime: Runtime, caller_id: int, found: Iterable[DmChannel]
 ) -> list[DmChannelObject]:
-    """Render the private channels of a user's list, each with its newest message ID."""
+    """Render the DMs of a user's list, each with its newest message ID."""
     return [
         dm_channel_object(
             dm.channel,
@@ -249,7 +248,7 @@ def render_dms(
 async def add_group_dm_user(
     scope: ChannelScope, user_id: int, body: RecipientPut
 ) -> DmChannelObject | None:
-    """Add a person to a group. For a DM, create a new group of the three."""
+    """Add a user to a group. For a DM, create a new group of the three."""
     if scope.channel.type != ChannelType.DM:
         _require_group_dm(scope)
     runtime = scope.runtime
@@ -279,7 +278,7 @@ async def add_group_dm_user(
     renamed = channel != scope.channel
     (recipient,) = _new_recipients(runtime, channel.id, [user_id])
     await scope.commit(
-        # Copies of this aggregate may not know the user yet.
+        # Replicas may not have loaded the user yet.
         save=[user, replace(recipient, open=True), *([channel] if renamed else [])],
         events=[
             DmChannelCreate(channel, user_id, others),
@@ -293,7 +292,7 @@ async def add_group_dm_user(
 
 @operation("DELETE", "/channels/{channel_id}/recipients/{user_id}", commits=True)
 async def delete_group_dm_user(scope: ChannelScope, user_id: int) -> None:
-    """Leave a group, or remove a person as its owner."""
+    """Leave a group, or remove a user as its owner."""
     _require_group_dm(scope)
     if user_id != scope.caller.user_id:
         scope.require(P.KICK_MEMBERS)
@@ -303,7 +302,7 @@ async def delete_group_dm_user(scope: ChannelScope, user_id: int) -> None:
 
 
 async def update_group_dm(scope: ChannelScope, body: ChannelPatch) -> DmChannelObject:
-    """Change a group's name, image or owner. Only the owner can pass on the ownership."""
+    """Update a group's name, icon or owner. Only the owner can transfer ownership."""
     _require_group_dm(scope)
     before = after = scope.channel
     caller_id = scope.caller.user_id
@@ -355,9 +354,9 @@ async def leave_dm(scope: ChannelScope) -> DmChannelObject:
 
 
 async def _remove_recipient(scope: ChannelScope, user_id: int) -> None:
-    """Remove a person from a group. If the owner leaves, the oldest member becomes the owner.
+    """Remove a user from a group. If the owner leaves, the oldest member becomes the owner.
 
-    The messages stay until the last person has left.
+    The messages stay until the last user has left.
     """
     channel = scope.channel
     removed = scope.snapshot.recipients[user_id]
@@ -389,7 +388,7 @@ def _require_group_dm(scope: ChannelScope) -> None:
 
 
 def _update_events(scope: ChannelScope, after: Channel, user_ids: Sequence[int]) -> list[Event]:
-    """Return the event of a changed group for each of these people."""
+    """Return a CHANNEL_UPDATE event for each of these users."""
     return [
         DmChannelUpdate(after, user_id, tuple(i for i in user_ids if i != user_id))
         for user_id in user_ids
@@ -397,12 +396,12 @@ def _update_events(scope: ChannelScope, after: Channel, user_ids: Sequence[int])
 
 
 def other_recipient_ids(scope: ChannelScope, user_id: int) -> tuple[int, ...]:
-    """Return the other people in the private channel."""
+    """Return the other users in the DM."""
     return tuple(i for i in scope.snapshot.recipients if i != user_id)
 
 
 def render_dm(scope: ChannelScope, channel: Channel, user_id: int) -> DmChannelObject:
-    """Render the private channel for one of its recipients."""
+    """Render the DM for one of its recipients."""
     others = [scope.runtime.user(i) for i in other_recipient_ids(scope, user_id)]
     aggregate = scope.aggregate
     return dm_channel_object(

@@ -102,7 +102,7 @@ async def compose_forward(
 
 
 async def _apply_permissions(scope: ChannelScope, source: Message) -> Message:
-    """Refuse content that the caller may not send here. Link previews are left out instead."""
+    """Reject content that the caller may not send here. Link previews are omitted instead."""
     hidden = source.flags & MessageFlag.SUPPRESS_EMBEDS
     if not scope.has_permission(P.EMBED_LINKS):
         bare = keep_previews(source, replace(source, content=""))

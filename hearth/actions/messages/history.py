@@ -22,7 +22,7 @@ async def list_messages(scope: MessageScope, query: MessagesQuery) -> list[Messa
         older = await log.page(channel_id, half, before=query.around) if half else []
         records = [*newer, *anchor, *older]
     else:
-        # Only one of the two counts, and `after` wins, as in the list of a user's guilds.
+        # `after` takes precedence over `before`, as in list_my_guilds.
         before = query.before if query.after is None else None
         records = await log.page(channel_id, limit, before=before, after=query.after)
     messages = decode_messages(records)

@@ -49,7 +49,7 @@ from hearth.runtime.scopes import AuditDraft, ChannelScope, MessageScope
 
 @operation("GET", "/channels/{channel_id}/messages/pins", anywhere=True)
 async def list_pins(scope: MessageScope, query: PinsQuery) -> PinnedMessagesObject:
-    """A page of a channel's pins, newest first; empty without READ_MESSAGE_HISTORY."""
+    """List a channel's pins, newest first. Empty without READ_MESSAGE_HISTORY."""
     before_ms = query.before_ms
     found, has_more = await _load_pins(scope, query.limit, before_ms)
     items = [
@@ -67,7 +67,7 @@ async def create_pin(scope: MessageScope, message_id: int) -> None:
         raise ApiError(SYSTEM_MESSAGE)
     guild = scope.snapshot.guild
     if guild is None:
-        await require_dm_access(scope)  # The system message goes to the other person too.
+        await require_dm_access(scope)  # The system message goes to the other user too.
     entry = LogEntry(
         EntryKind.PIN,
         scope.channel.id,
@@ -98,20 +98,20 @@ async def delete_pin(scope: MessageScope, message_id: int) -> None:
 
 @operation("GET", "/channels/{channel_id}/pins", anywhere=True)
 async def deprecated_list_pins(scope: MessageScope) -> list[MessageObject]:
-    """The newest 50 pinned messages of a channel; empty without READ_MESSAGE_HISTORY."""
+    """List a channel's 50 newest pins. Empty without READ_MESSAGE_HISTORY."""
     found, _ = await _load_pins(scope, 50, None)
     return [rendered for _, rendered in found]
 
 
 @operation("PUT", "/channels/{channel_id}/pins/{message_id}", needs=P.PIN_MESSAGES)
 async def deprecated_create_pin(scope: MessageScope, message_id: int) -> None:
-    """Pin a message, at the former address of create_pin."""
+    """Pin a message. Deprecated alias of create_pin."""
     await create_pin(scope, message_id)
 
 
 @operation("DELETE", "/channels/{channel_id}/pins/{message_id}", needs=P.PIN_MESSAGES)
 async def deprecated_delete_pin(scope: MessageScope, message_id: int) -> None:
-    """Unpin a message, at the former address of delete_pin."""
+    """Unpin a message. Deprecated alias of delete_pin."""
     await delete_pin(scope, message_id)
 
 
@@ -140,10 +140,10 @@ def _require_pinnable(scope: ChannelScope, message_id: int) -> Message:
 
 
 async def _apply_pin_change(scope: ChannelScope, entry: LogEntry) -> bool:
-    """Pin or unpin a message and tell readers; return False if nothing had to change."""
+    """Pin or unpin a message and publish the events. Return False if nothing changed."""
     message = require_message(scope, entry.id)
     await load_message_users(scope.runtime, [message, get_referenced_message(scope, message)])
-    # Read the message again, because it may have been edited. Nothing awaits from here on.
+    # Reload in case of a concurrent edit. Do not await between here and the append.
     message = require_message(scope, entry.id)
     events = (
         MessageUpdate(message, get_referenced_message(scope, message)),

@@ -1,4 +1,4 @@
-"""Counts the messages of people who just joined, as a sign of a raid."""
+"""Counts the messages of users who just joined, as a sign of a raid."""
 
 from contextlib import suppress
 
@@ -11,7 +11,7 @@ from hearth.runtime.scopes import ChannelScope
 
 
 def count_newcomer_message(scope: ChannelScope, meter: JoinMeter) -> None:
-    """Count the caller's message. The verdict needs the guild's lock, so it runs in a task."""
+    """Count the caller's message. Raid detection needs the guild lock, so it runs in a task."""
     runtime = scope.runtime
     if meter.record_message(scope.caller.user_id, runtime.wall_ms()):
         runtime.tasks.start(_check_for_raid(runtime, scope.aggregate.id), name="judge-newcomers")

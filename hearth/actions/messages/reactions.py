@@ -42,7 +42,7 @@ from hearth.runtime.scopes import ChannelScope, MessageScope
 
 PATH = "/channels/{channel_id}/messages/{message_id}/reactions"
 REACTION_RATE = Rate(1, per=0.25)
-"""Discord's limit. Bots that add several reactions in a row are made for it."""
+"""Matches Discord's limit, which bots that add several reactions expect."""
 
 
 @operation("PUT", f"{PATH}/{{emoji_name}}/@me", needs=P.READ_MESSAGE_HISTORY, rate=REACTION_RATE)
@@ -58,7 +58,7 @@ async def add_my_message_reaction(scope: MessageScope, message_id: int, emoji_na
     if await runtime.relationships.get_type(author, member.user_id) == RelationshipType.BLOCKED:
         raise ApiError(REACTION_BLOCKED)
     if emoji.id is not None:
-        # Everybody may join an existing reaction, even with the emoji of another guild.
+        # Everyone may join an existing reaction, even with the emoji of another guild.
         emoji = await _find_existing_emoji(scope, message_id, emoji) or await usable_emoji(
             scope, emoji.id
         )
@@ -106,7 +106,7 @@ async def delete_my_message_reaction(scope: MessageScope, message_id: int, emoji
 async def delete_user_message_reaction(
     scope: MessageScope, message_id: int, emoji_name: str, user_id: int
 ) -> None:
-    """Remove the reaction of another person."""
+    """Remove the reaction of another user."""
     await _remove_reaction(scope, message_id, emoji_name, user_id)
 
 
@@ -114,7 +114,7 @@ async def delete_user_message_reaction(
 async def list_message_reactions_by_emoji(
     scope: MessageScope, message_id: int, emoji_name: str, query: ReactionsQuery
 ) -> list[UserObject]:
-    """The users who reacted with an emoji, by ID. Super reactions (type 1) do not exist."""
+    """List the users who reacted with an emoji, by ID. Super reactions (type 1) are unsupported."""
     emoji = _parse_emoji(scope, emoji_name)
     await fetch_message(scope, message_id)
     if query.type:
@@ -156,7 +156,7 @@ async def _remove_reaction(
 
 
 async def _remove_marks(scope: ChannelScope, entry: LogEntry, event: Event) -> None:
-    """Remove reactions and tell readers; do neither if there are none."""
+    """Remove reactions and publish the event, unless there are none."""
     try:
         await scope.runtime.append(scope.aggregate, entry, event)
     except EntryNotFoundError:
@@ -164,7 +164,7 @@ async def _remove_marks(scope: ChannelScope, entry: LogEntry, event: Event) -> N
 
 
 def _parse_emoji(scope: ChannelScope, text: str) -> ReactionEmoji:
-    """Return the emoji that a path names; refuse other texts with 10014."""
+    """Parse the emoji in a URL path, or raise 10014."""
     custom = CUSTOM_EMOJI_PATTERN.fullmatch(text)
     if custom is not None and int(custom[1]) <= MAX_ID:
         return emoji_from_mark(
@@ -177,7 +177,7 @@ def _parse_emoji(scope: ChannelScope, text: str) -> ReactionEmoji:
 
 
 async def usable_emoji(scope: ChannelScope, emoji_id: int) -> ReactionEmoji:
-    """Return a custom emoji if the caller may use it here; refuse with 10014 otherwise."""
+    """Return a custom emoji if the caller may use it here; raise 10014 otherwise."""
     assert scope.member is not None
     emoji = scope.snapshot.emojis.get(emoji_id)
     roles = scope.member.roles
@@ -211,7 +211,7 @@ async def _application_emoji(scope: ChannelScope, emoji_id: int) -> ReactionEmoj
 async def _emoji_on_message(
     scope: ChannelScope, message_id: int, emoji: ReactionEmoji
 ) -> ReactionEmoji:
-    """Return the emoji as the message shows it; refuse with 10008 if there is no such message."""
+    """Return the emoji as the message shows it; raise 10008 if there is no such message."""
     require_message(scope, message_id)
     if emoji.id is None:
         return emoji

@@ -1,7 +1,7 @@
-"""Reads messages from the log and renders them for one reader.
+"""Loads messages from the log and renders them for a caller.
 
-Every operation that answers with messages uses this file. It adds what records lack: users,
-reactions, pins, file addresses and the message that a reply refers to.
+Every operation that returns messages uses this module. It adds what records do not store: users,
+reactions, pins, attachment URLs and the referenced message.
 """
 
 import logging
@@ -33,14 +33,14 @@ from hearth.runtime.scopes import ChannelScope, GuildScope
 logger = logging.getLogger(__name__)
 
 WEBHOOK_AUTHOR = User(id=0, username="webhook")
-"""Stands in for the author of a webhook's message, whose record has the name and the image."""
+"""A placeholder. A webhook message's record has the actual name and avatar."""
 
 
 def try_decode_message(record: bytes | None) -> Message | None:
-    """Decode a record; return None if the record is missing or damaged.
+    """Decode a record; return None if the record is missing or corrupt.
 
-    A damaged record is logged and skipped, so that the rest of its page stays readable.
-    `hearth admin check` lists damaged records.
+    A corrupt record is logged and skipped, so that the rest of its page stays readable. `hearth
+    admin check` lists corrupt records.
     """
     if record is None:
         return None
@@ -52,7 +52,7 @@ def try_decode_message(record: bytes | None) -> Message | None:
 
 
 def decode_messages(records: Sequence[bytes]) -> list[Message]:
-    """Decode records, without the damaged ones."""
+    """Decode records, without the corrupt ones."""
     try:
         return [decode_record(record) for record in records]
     except CorruptRecordError:
@@ -62,7 +62,7 @@ def decode_messages(records: Sequence[bytes]) -> list[Message]:
 
 
 def require_message(scope: ChannelScope, message_id: int) -> Message:
-    """Return a message of the channel; refuse with 10008 if the channel has no such message."""
+    """Return a message of the channel; raise 10008 if the channel has no such message."""
     message = try_decode_message(scope.runtime.log.get(scope.channel.id, message_id))
     if message is None:
         raise ApiError(UNKNOWN_MESSAGE)
@@ -70,14 +70,14 @@ def require_message(scope: ChannelScope, message_id: int) -> Message:
 
 
 async def fetch_message(scope: ChannelScope, message_id: int) -> Message:
-    """Return what `require_message` returns, in an operation that runs anywhere."""
+    """Like `require_message`, but works on any worker."""
     for message in await fetch_messages(scope, [message_id]):
         return message
     raise ApiError(UNKNOWN_MESSAGE)
 
 
 async def fetch_messages(scope: ChannelScope, message_ids: Iterable[int]) -> list[Message]:
-    """Return what `get_messages` returns, in an operation that runs anywhere."""
+    """Like `get_messages`, but works on any worker."""
     return decode_messages(
         await scope.runtime.log.fetch([(scope.channel.id, i) for i in message_ids])
     )
@@ -90,7 +90,7 @@ def get_messages(scope: ChannelScope, message_ids: Iterable[int]) -> list[Messag
 
 
 def get_referenced_message(scope: GuildScope, message: Message) -> Message | None:
-    """Return the message that a reply refers to, or None if there is none any more."""
+    """Return the message that a reply refers to, or None if there is none anymore."""
     if message.reference is None or not message.shows_referenced:
         return None
     return try_decode_message(
@@ -126,16 +126,16 @@ def can_read_content(scope: GuildScope) -> bool:
 
 
 def _lacks_history(scope: GuildScope) -> bool:
-    """Return whether a member calls in a channel whose earlier messages they may not read.
+    """Return whether the caller is a member without READ_MESSAGE_HISTORY in this channel.
 
-    Changes such as publishing still work there, but their replies omit what others wrote.
+    Operations such as publishing still work, but responses omit other users' content.
     """
     in_channel = isinstance(scope, ChannelScope) and scope.member is not None
     return in_channel and not scope.has_permission(P.READ_MESSAGE_HISTORY)
 
 
 def author_ids(messages: Iterable[Message]) -> set[int]:
-    """Return the users who wrote these messages. Webhooks are none."""
+    """Return the authors' user IDs, excluding webhooks."""
     return {
         message.author_id for message in messages if message.via is None or not message.by_webhook
     }
@@ -173,7 +173,7 @@ async def render_messages(
     authors = author_ids(messages)
     known = {i: user for i in authors if (user := runtime.cached_user(i)) is not None}
     if plain and len(known) == len(authors):
-        # Most pages are of this kind. Messages without extras come from a cache of encoded JSON.
+        # Fast path for most pages: plain messages come from a cache of encoded JSON.
         return [
             message_json(message, known.get(message.author_id, WEBHOOK_AUTHOR))
             if message.id not in attached and not message.attachments
@@ -201,7 +201,7 @@ async def render_messages(
 
 
 async def add_threads(scope: GuildScope, messages: Sequence[MessageObject]) -> None:
-    """Add their threads to those messages that started one. Such a thread is always public."""
+    """Add the `thread` field to messages that started one. Such threads are always public."""
     started = {int(message.id): message for message in messages if message.flags & HAS_THREAD}
     snapshot = await scope.runtime.archived_threads.extend_snapshot(scope.snapshot, started)
     if snapshot is not scope.snapshot:
@@ -222,7 +222,7 @@ def render_message(
     """Render one message for the caller, with the message that it replies to.
 
     `attached` has the reactions and pins by message ID. Call `load_message_users` first. Without
-    `full_content`, the content is left out unless the message concerns the caller.
+    `full_content`, the content is omitted unless the message concerns the caller.
     """
     user, caller_id = scope.runtime.user, scope.caller.user_id
     other: MessageObject | UnsetType | None = UNSET

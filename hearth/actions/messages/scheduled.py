@@ -1,9 +1,8 @@
-"""Messages that the server sends later.
+"""Scheduled messages, which Discord's documented API does not have.
 
-Discord has no documented form for them. The author's permissions are checked twice: when the
-message is scheduled, and when it is sent. A refused message keeps its text and files, and tells its
-author. Files are attachments from the beginning: they count in all limits, and sending only gives
-them their message.
+Permissions are checked when a message is scheduled and again when it is sent. A rejected message
+keeps its text and files, and its author is notified. Files become attachments immediately, so they
+count toward all quotas.
 """
 
 import asyncio
@@ -63,20 +62,18 @@ logger = logging.getLogger(__name__)
 PATH = "/users/@me/scheduled-messages"
 
 NOTIFICATION_TAG_PREFIX = "scheduled"
-"""The tag of a notification about a refused message is this and the message's ID."""
+"""Followed by the message ID in the tag of a failure notification."""
 
 POLL_INTERVAL_S = 1.0
-"""Seconds between two searches for due messages."""
 
 BATCH_SIZE = 100
-"""Maximum due messages that one search finds."""
 
 RETRY_DELAY_MS = 30_000
 """Delay before the next attempt if the server could not send a message."""
 
 
 class SendOutcome(Struct):
-    """The result of an attempt: sent, to be tried again later, or refused with an error."""
+    """The result of an attempt: sent, to be tried again later, or rejected with an error."""
 
     id: int
     again_at_ms: int | None = None
@@ -85,7 +82,7 @@ class SendOutcome(Struct):
 
 
 class FailureNotified(Struct):
-    """A refused message whose author's devices know of it."""
+    """Identifies a failed message whose push notification has been delivered."""
 
     scheduled_id: int
 
@@ -152,7 +149,7 @@ def _from_form(id: int, user_id: int, body: ScheduleCreate) -> ScheduledMessage:
 async def update_scheduled_message(
     scope: HumanScope, scheduled_id: int, body: ScheduleEdit
 ) -> ScheduledMessageObject:
-    """Change the text or the time of a scheduled message, also after an error."""
+    """Update a scheduled message's text or time. This also clears a send error."""
     message = await _require_pending(scope, scheduled_id)
     if body.content is not UNSET:
         message = replace(message, content=body.content.strip())
@@ -173,7 +170,7 @@ async def delete_scheduled_message(scope: HumanScope, scheduled_id: int) -> None
 
 
 async def _require_pending(scope: HumanScope, scheduled_id: int) -> ScheduledMessage:
-    """Return one of the caller's messages; refuse with 10008 if it is being sent."""
+    """Return one of the caller's messages; raise 10008 if it is being sent."""
     for message in await scope.runtime.metadata.scheduled_messages(scope.caller.user_id):
         if message.id == scheduled_id and message.tried_at_ms is None:
             return message
@@ -203,8 +200,8 @@ async def hold_scheduled(
 ) -> tuple[list[Entity], list[Event]]:
     """Return the rows and events that hold messages for review when sessions are revoked.
 
-    An intruder may have scheduled them. `trusted` maps the token hashes of the sessions that go on
-    to their next ones. Their messages stay scheduled.
+    An intruder may have scheduled them. `trusted` maps each surviving session's token hash to its
+    new one. Those sessions' messages stay scheduled.
     """
     logins = {
         row.scheduled_id: row.login for row in await runtime.metadata.scheduled_logins(user_id)
@@ -244,7 +241,7 @@ async def check_scheduled(scope: MessageScope, body: ScheduleCreate) -> Schedule
 
 
 async def run_message_scheduler(runtime: Runtime) -> None:
-    """Send due messages until cancelled, also those of the time before the start."""
+    """Send due messages until canceled, including those that came due during downtime."""
     recovered = False
     while True:
         delay_s = RETRY_DELAY_MS / 1000
@@ -261,10 +258,7 @@ async def run_message_scheduler(runtime: Runtime) -> None:
 
 
 async def resend_failure_notices(runtime: Runtime) -> None:
-    """Tell people about refused messages again if a crash has lost the notification.
-
-    Call this after a start.
-    """
+    """At startup, resend the failure notifications that a crash interrupted."""
     for user_id in await runtime.metadata.unpushed_send_failures():
         await dispatch(runtime, OPERATIONS["repeat_refusals"], SYSTEM, {"user_id": user_id})
 
@@ -274,7 +268,7 @@ async def send_due_messages(runtime: Runtime) -> bool:
     due = await runtime.metadata.due_messages(runtime.wall_ms(), BATCH_SIZE)
     for user_id in dict.fromkeys(message.user_id for message in due):
         params = {"user_id": user_id}
-        # The aggregate's lock is free while the messages are sent, because sending can need it.
+        # Do not hold the user's lock while sending, because sending may need it.
         claimed = await dispatch(runtime, OPERATIONS["claim_scheduled"], SYSTEM, params)
         for message in claimed.value:
             outcome = await _try_send(runtime, message)
@@ -299,7 +293,7 @@ async def _try_send(runtime: Runtime, message: ScheduledMessage) -> SendOutcome:
             logger.warning("scheduled message waits reason=%s", error.text)
         return SendOutcome(message.id, again_at_ms=runtime.wall_ms() + wait_ms)
     except Exception:
-        # The messages of other people do not wait for it.
+        # One failure must not block other users' messages.
         logger.exception("scheduled message failed id=%d", message.id)
         return SendOutcome(message.id, again_at_ms=runtime.wall_ms() + 120 * RETRY_DELAY_MS)
     return SendOutcome(message.id)
@@ -307,9 +301,9 @@ async def _try_send(runtime: Runtime, message: ScheduledMessage) -> SendOutcome:
 
 @operation(name="claim_scheduled", commits=True)
 async def claim_scheduled(scope: SystemUserScope) -> list[ScheduledMessage]:
-    """Return a person's due messages, and note that sending begins.
+    """Claim and return a user's due messages.
 
-    Messages whose sending began earlier were interrupted. They keep the time of the first attempt.
+    Messages from an interrupted attempt keep their original claim time.
     """
     runtime, now = scope.runtime, scope.runtime.wall_ms()
     due = [
@@ -330,7 +324,7 @@ async def post_scheduled(scope: MessageScope, body: ScheduledMessage) -> None:
     if body.tried_at_ms is not None and await _is_sent(scope, body, first_id(body.tried_at_ms) - 1):
         return
     for file in body.files:
-        # The file loses its scheduled message before the journal's consumer has seen the new one.
+        # Protect the blob: it is unclaimed until the journal consumer sees the new message.
         await runtime.blobs.touch(file.blob)
     reference = None
     if body.reply_to is not None:
@@ -356,7 +350,9 @@ async def post_scheduled(scope: MessageScope, body: ScheduledMessage) -> None:
 
 
 def _without_silent_prefix(content: str) -> str:
-    """Return a text without a leading "@silent", which stays editable until the message is due."""
+    """Return a string without a leading "@silent", which stays editable until the message is
+    due.
+    """
     return re.sub(r"^@silent(?:\s+|$)", "", content)
 
 
@@ -380,7 +376,7 @@ async def _is_sent(scope: MessageScope, scheduled: ScheduledMessage, after: int)
 
 @operation(name="settle_scheduled", commits=True)
 async def settle_scheduled(scope: SystemUserScope, body: SendOutcome) -> None:
-    """Delete a sent message, or note when to try again or why it was refused."""
+    """Delete a sent message, or record its retry time or error."""
     for message in await scope.runtime.metadata.scheduled_messages(int(scope.params["user_id"])):
         if message.id != body.id:
             continue
@@ -402,7 +398,7 @@ async def settle_scheduled(scope: SystemUserScope, body: SendOutcome) -> None:
         has_device = bool(runtime.notifications.push_transports) and bool(
             await runtime.metadata.list_devices(message.user_id)
         )
-        # The same transaction notes that the devices do not know yet. `settle_refusal` ends that.
+        # Record the pending push in the same transaction. `settle_refusal` clears it.
         pending = replace(pending, pushed=not has_device)
         await runtime.commit(
             scope.aggregate, [], [], [await _failure_event(runtime, pending)], [pending]
@@ -411,7 +407,7 @@ async def settle_scheduled(scope: SystemUserScope, body: SendOutcome) -> None:
 
 @operation(name="settle_refusal", commits=True)
 async def settle_refusal(scope: SystemUserScope, body: FailureNotified) -> None:
-    """Note that the author's devices know of a refused message, or that none needs to."""
+    """Mark a failed message's push notification as delivered or unnecessary."""
     for message in await scope.runtime.metadata.scheduled_messages(int(scope.params["user_id"])):
         if message.id == body.scheduled_id and not message.pushed:
             await scope.runtime.write([replace(message, pushed=True)])
@@ -419,7 +415,7 @@ async def settle_refusal(scope: SystemUserScope, body: FailureNotified) -> None:
 
 @operation(name="repeat_refusals", commits=True)
 async def repeat_refusals(scope: SystemUserScope) -> None:
-    """Tell a person again about refused messages that the devices do not know of."""
+    """Resend a user's undelivered failure notifications."""
     messages = await scope.runtime.metadata.scheduled_messages(int(scope.params["user_id"]))
     lost = [
         message for message in messages if not message.pushed and message.error_code is not None
@@ -428,7 +424,7 @@ async def repeat_refusals(scope: SystemUserScope) -> None:
 
 
 async def _failure_event(runtime: Runtime, message: ScheduledMessage) -> ScheduledMessageRefused:
-    """Return the event that a message was refused, with its notification."""
+    """Return the event that a message was rejected, with its notification."""
     notice = await _failure_notice(runtime, message)
     return ScheduledMessageRefused(
         message.user_id, render_scheduled_message(runtime, message), notice

@@ -1,4 +1,4 @@
-"""Recognises repeated requests to schedule a message, also after the message was sent."""
+"""Deduplicates schedule requests by nonce, even after the message has been sent."""
 
 import msgspec
 from msgspec import Struct
@@ -8,7 +8,7 @@ from hearth.core.users.settings import UserSetting
 from hearth.runtime.runtime import Runtime
 
 NONCE_TTL_MS = 600_000
-"""Time for which a nonce finds its message, as for messages that are sent at once."""
+"""The same as for regular messages."""
 
 
 class NonceRecord(Struct, frozen=True, gc=False, array_like=True):
@@ -23,7 +23,7 @@ _decode_nonces = msgspec.json.Decoder(tuple[NonceRecord, ...]).decode
 
 
 class NonceHistory:
-    """The recent nonces of one person. The caller holds the lock of the person's aggregate."""
+    """The recent nonces of one user. The caller holds the user's lock."""
 
     def __init__(self, runtime: Runtime, user_id: int, records: tuple[NonceRecord, ...]) -> None:
         self._runtime = runtime

@@ -1,6 +1,6 @@
-"""Search of messages (Discord reference, "Message resource", "Search guild messages").
+"""Message search (Discord reference, "Search guild messages").
 
-The channels that the caller may read now are part of the search, so nothing else is ever counted.
+The caller's readable channels are part of the index query, so even result counts leak nothing.
 """
 
 from collections.abc import Sequence
@@ -40,7 +40,7 @@ from hearth.runtime.scopes import GuildScope, MessageScope, OperatorScope
 RETRY_AFTER_S = 5
 
 MAX_INDEX_LAG_S = 10.0
-"""If messages older than this are missing in the index, a search is refused with 202."""
+"""Searches return 202 while the index lags by more than this."""
 
 
 @operation("GET", "/guilds/{guild_id}/messages/search", rate=Rate(10, per=10))
@@ -70,7 +70,7 @@ async def guild_search(scope: GuildScope, query: GuildSearchQuery) -> SearchResu
 
 
 async def _visible_thread_ids(scope: GuildScope, parents: list[Channel]) -> list[int]:
-    """Return the active and archived threads of some channels that the caller sees."""
+    """Return the active and archived threads of some channels that the caller can see."""
     snapshot, member = scope.snapshot, scope.member
     parent_ids = {parent.id for parent in parents}
     active = [
@@ -135,7 +135,7 @@ async def _search(
 
 
 async def _render_hits(scope: GuildScope, hits: SearchHits) -> list[tuple[FoundMessageObject]]:
-    """Return the messages of a page, without those that were deleted in the meantime."""
+    """Return a page's messages, without those that were deleted in the meantime."""
     runtime, caller_id = scope.runtime, scope.caller.user_id
     records = [try_decode_message(runtime.log.get(*key)) for key in hits.found]
     messages = [message for message in records if message is not None]
@@ -182,7 +182,7 @@ class IndexRebuildResult(msgspec.Struct):
 
 @operation(name="rebuild_search")
 async def rebuild_search(scope: OperatorScope) -> IndexRebuildResult:
-    """Clear the search index. The server rebuilds it at once, or at its next start."""
+    """Clear the search index. The server rebuilds it immediately, or at its next start."""
     await scope.runtime.job_dispatcher.clear_search()
     return IndexRebuildResult(await clear_search_index(scope.runtime))
 

@@ -15,7 +15,6 @@ from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import SystemUserScope
 
 BATCH_SIZE = 200
-"""Settings that are read at once."""
 
 
 def start_settings_cleanup(runtime: Runtime, channel_id: int | None) -> None:
@@ -47,7 +46,7 @@ async def delete_orphaned_settings(runtime: Runtime, channel_id: int | None = No
 
 @operation(name="forget_channel_settings", commits=True)
 async def forget_channel_settings(scope: SystemUserScope) -> None:
-    """Delete a person's notification settings of channels that no longer exist."""
+    """Delete a user's notification settings of channels that no longer exist."""
     runtime, user_id = scope.runtime, int(scope.params["user_id"])
     now_ms = runtime.wall_ms()
     rows = await runtime.metadata.notification_settings(user_id)

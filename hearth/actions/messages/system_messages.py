@@ -20,7 +20,7 @@ async def write_system_message(
 ) -> int:
     """Write a system message in the caller's name into the channel; return its ID.
 
-    The message only announces a change, so a storage failure does not refuse the call.
+    The message only announces a change, so a storage failure does not reject the call.
     """
     message = Message(
         id=scope.runtime.make_id(),

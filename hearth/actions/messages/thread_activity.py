@@ -20,17 +20,17 @@ from hearth.runtime.dispatch import dispatch
 from hearth.runtime.scopes import ChannelScope, GuildScope
 
 MAX_ACTIVE_PER_GUILD = 1000
-"""Maximum active threads of a guild. A further one archives the thread that was quiet longest."""
+"""Exceeding this archives the least recently active thread."""
 
 MAX_MEMBERS_PER_THREAD = 1000
-"""Maximum members of a thread."""
+"""Maximum members per thread."""
 
 MAX_JOINS_BY_ROLE = 100
-"""Maximum members that the role mentions of one message add. Larger roles add nobody."""
+"""If a message's role mentions cover more members than this, they add nobody."""
 
 
 class EnterThreadRequest(Struct):
-    """Body of enter_thread: the users who join, and whether a locked thread may be unarchived."""
+    """The users to add, and whether a locked thread may be unarchived."""
 
     user_ids: list[int]
     moderating: bool
@@ -46,7 +46,7 @@ def can_invite(scope: ChannelScope, thread: Channel) -> bool:
     """Return whether the caller may add others to a thread."""
     if thread.type != ChannelType.PRIVATE_THREAD:
         return True
-    if scope.member is None:  # Webhooks and answers to interactions let nobody in.
+    if scope.member is None:  # Webhooks and interaction responses cannot add members.
         return False
     return (
         thread.invitable
@@ -56,11 +56,11 @@ def can_invite(scope: ChannelScope, thread: Channel) -> bool:
 
 
 async def users_added_by(scope: ChannelScope, thread: Channel, message: Message) -> list[int]:
-    """Return the author of a message and those whom it mentions, as far as they can join."""
+    """Return the author and the mentioned users who are eligible to join the thread."""
     snapshot = scope.snapshot
     candidates = [message.author_id] if scope.member is not None else []
     if can_invite(scope, thread):
-        # A reply must not bring back somebody who was removed from a private thread.
+        # A reply must not bring back someone who was removed from a private thread.
         private = thread.type == ChannelType.PRIVATE_THREAD
         candidates += [i for i in message.mentions if not private or f"{i}>" in message.text]
         if roles := set(message.mention_roles):
@@ -138,13 +138,13 @@ def new_thread_members(
 
 
 def as_archived(thread: Thread, at_ms: int) -> Channel:
-    """Return a thread as archived at a time. A post loses its pin."""
+    """Return a thread in its archived state. Archiving unpins a post."""
     channel = thread.channel
     return replace(channel, archived=True, archive_changed_ms=at_ms, flags=channel.flags & ~PINNED)
 
 
 def free_active_thread_slot(scope: GuildScope) -> tuple[list[Any], list[Event]]:
-    """Return the objects to save and the events, so that one more thread can be active."""
+    """Return the changes and events that archive a thread if the guild is at its limit."""
     threads = scope.snapshot.threads
     if len(threads) < MAX_ACTIVE_PER_GUILD:
         return [], []

@@ -1,7 +1,7 @@
-"""Keeps copies of the messages that moderators delete, and puts them back.
+"""Retains messages that moderators delete, and restores them on undo.
 
-A copy is in SQL before its message leaves the log, and the message is back in the log before the
-copy is deleted. A crash in between leaves both, never neither.
+A copy is written to SQL before the message leaves the log, and deleted only after the message is
+back. A crash can leave both, but never neither.
 """
 
 import asyncio
@@ -36,13 +36,11 @@ from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import ChannelScope, GuildScope
 
 RESTORE_BATCH_SIZE = 100
-"""Messages that are restored in one step."""
 
 MARK_PAGE_SIZE = 5000
-"""Users of a mark that are read at a time."""
 
 UndoActionResolver = Callable[[Message], ModeratorAction | None]
-"""Return the action that keeps a message, or None if the message is to be erased."""
+"""Returns the action that retains a message, or None to erase it."""
 
 
 def new_moderator_action(
@@ -75,9 +73,9 @@ def begin_deletion(scope: GuildScope, kind: AuditAction, target_id: int) -> Undo
 async def retain_for_undo(
     scope: GuildScope, messages: Sequence[Message], action_of: UndoActionResolver
 ) -> AsyncGenerator[list[Message]]:
-    """Store copies of messages of one channel, and yield those that the block must delete at once.
+    """Retain copies of one channel's messages, and yield those to delete immediately.
 
-    Left out are messages that are gone meanwhile, and those of an action that was undone.
+    Skips messages that are already gone or whose action was undone.
     """
     runtime = scope.runtime
     actions = {action.id: action for message in messages if (action := action_of(message))}
@@ -113,7 +111,7 @@ async def retain_for_undo(
 
 
 def undo_lock(scope: GuildScope) -> asyncio.Lock:
-    """Return the lock that keeps a guild's deletions and restores apart."""
+    """Return the lock that serializes a guild's deletions and restores."""
     return scope.runtime.messages.undo_locks.setdefault(scope.aggregate.id, asyncio.Lock())
 
 
@@ -183,7 +181,7 @@ async def _load_mark_users(runtime: Runtime, message: Message, name: bytes) -> t
 async def erase_undo_copies(scope: ChannelScope, message_id: int) -> bool:
     """Erase the copies of a message for its author or the operator; return whether it had any."""
     caller_id, channel_id = scope.caller.user_id, scope.channel.id
-    # Authors can delete their messages while the database is away.
+    # Authors can delete their messages while the database is unavailable.
     with suppress(DatabaseUnavailableError, ApiError):
         copies = await scope.runtime.metadata.list_retained_copies(message_id)
         own = [
@@ -198,9 +196,9 @@ async def erase_undo_copies(scope: ChannelScope, message_id: int) -> bool:
 
 
 async def restore_messages(scope: GuildScope, action_ids: Sequence[int]) -> None:
-    """Put the kept messages of undone actions back under their IDs. A repetition does no harm."""
+    """Restore the messages of undone actions under their original IDs. Idempotent."""
     metadata = scope.runtime.metadata
-    # A running deletion ends its page first. Afterwards it finds its action undone.
+    # A running deletion finishes its page, then sees that its action was undone.
     async with undo_lock(scope):
         counts = await metadata.count_retained_messages(action_ids)
     restored: dict[int, list[int]] = {}

@@ -1,4 +1,4 @@
-"""Counts the messages that a person has not read."""
+"""Counts the messages that a user has not read."""
 
 from hearth.core.messages.models import MessageCount, MessageCountQuery
 from hearth.core.operations import operation

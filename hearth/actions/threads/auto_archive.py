@@ -1,4 +1,4 @@
-"""Archives threads that had no activity for their duration."""
+"""Archives inactive threads."""
 
 import asyncio
 import logging
@@ -20,14 +20,13 @@ from hearth.runtime.scopes import GuildScope
 logger = logging.getLogger(__name__)
 
 POLL_INTERVAL_S = 60.0
-"""Pause between two looks at the active threads."""
 
 BATCH_SIZE = 100
 """Maximum threads that one commit archives."""
 
 
 async def run_auto_archive(runtime: Runtime) -> None:
-    """Archive idle threads, and free the memory of archived ones, until cancelled."""
+    """Archive idle threads, and free the memory of archived ones, until canceled."""
     while True:
         await asyncio.sleep(POLL_INTERVAL_S)
         try:
@@ -67,7 +66,7 @@ async def archive_idle_threads(scope: GuildScope) -> bool:
     save: list[Channel] = []
     at_ms = 0
     for thread in idle[:BATCH_SIZE]:
-        # Lists are paged by this time, so threads that are archived together get different ones.
+        # Lists paginate by this timestamp, so it must differ within a batch.
         at_ms = max(thread.idle_at_ms, at_ms + 1)
         save.append(as_archived(thread, at_ms))
     if save:

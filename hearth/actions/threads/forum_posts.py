@@ -59,7 +59,7 @@ async def publish_post(scope: ChannelScope, post: NewPost) -> PostObject:
         thread,
         starter_id=thread.id,
         user_ids=await users_added_by(scope, thread, message),
-        # The files were stored as those of the forum, because the thread did not exist.
+        # The files were stored under the forum, because the thread did not exist yet.
         store_only=attachment_rows(None, thread.id, message.author_id, message.attachments),
     )
     first = await send_message(_post_scope(scope, thread), message)
@@ -85,7 +85,7 @@ async def first_messages(scope: ChannelScope, post_ids: list[int]) -> list[Messa
 
 
 def _post_scope(scope: ChannelScope, thread: Channel) -> ChannelScope:
-    """Return the scope of a post, with the permissions that the caller has in its forum."""
+    """Return a post's scope, with the permissions that the caller has in its forum."""
     post_scope = copy(scope)
     post_scope.channel, post_scope.snapshot = thread, scope.aggregate.snapshot or scope.snapshot
     return post_scope

@@ -12,7 +12,7 @@ from hearth.core.threads.models import PINNED
 from hearth.runtime.scopes import ChannelScope
 
 MAX_PINNED_POSTS = 5
-"""Maximum pinned posts of a forum."""
+"""Maximum pinned posts per forum."""
 
 
 def validate_tags(
@@ -21,7 +21,7 @@ def validate_tags(
     requested: list[int],
     current: tuple[int, ...] | None = None,
 ) -> tuple[int, ...]:
-    """Return the tags to store for a new post, or for one that `current` tags.
+    """Validate a post's tags and return those to store. `current` is None for a new post.
 
     A post keeps the IDs of deleted tags until its tags change, so a request may repeat them.
     """
@@ -40,7 +40,7 @@ def validate_tags(
 
 
 def post_values(scope: ChannelScope, body: ChannelPatch) -> dict[str, Any]:
-    """Return the requested tags and flags of a post. Threads outside of forums ignore both."""
+    """Return the requested tags and flags of a post. Threads outside forums ignore both."""
     post = scope.channel
     forum = scope.snapshot.channels[post.parent_id or 0]
     values: dict[str, Any] = {}

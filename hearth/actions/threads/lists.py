@@ -37,7 +37,7 @@ ARCHIVED_PATH = "/channels/{channel_id}/threads/archived"
 
 @operation("GET", "/guilds/{guild_id}/threads/active")
 async def get_active_guild_threads(scope: GuildScope) -> ThreadsObject:
-    """Return the active threads that the caller sees, newest first."""
+    """Return the active threads that the caller can see, newest first."""
     await update_thread_counters(scope.runtime)
     scope.authorize()  # The counters are newer now, and the caller may have left.
     threads = sorted(scope.snapshot.threads.values(), key=lambda thread: -thread.channel.id)
@@ -82,9 +82,9 @@ async def list_my_private_archived_threads(
     rate=Rate(30, per=10),
 )
 async def thread_search(scope: ChannelScope, query: ThreadSearchQuery) -> FoundPostsObject:
-    """Search the threads of a channel that the caller sees, by name and tags.
+    """Search the threads of a channel that the caller can see, by name and tags.
 
-    In a forum, pinned posts come first, and the reply has the first messages.
+    In a forum, pinned posts come first, and the response includes the first messages.
     """
     in_forum = scope.channel.type in FORUM_TYPES
     sees_all = scope.member is None or can_view_private_threads(

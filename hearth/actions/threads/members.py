@@ -38,7 +38,7 @@ DEFAULT_PAGE_SIZE = 100
 async def list_thread_members(
     scope: ChannelScope, query: ThreadMembersQuery
 ) -> list[ThreadMemberObject]:
-    """Return the members of a thread, by user ID."""
+    """Return a thread's members, by user ID."""
     members = scope.thread.members
     limit = query.limit or (DEFAULT_PAGE_SIZE if query.with_member else MAX_MEMBERS_PER_THREAD)
     user_ids = sorted(user_id for user_id in members if user_id > query.after)[:limit]

@@ -1,4 +1,4 @@
-"""Removes the threads of people whose messages are deleted, and brings them back for an undo.
+"""Removes the threads of users whose messages are deleted, and brings them back for an undo.
 
 A thread in which nobody else wrote is deleted. Any other one stays, without its title.
 """
@@ -29,7 +29,7 @@ from hearth.runtime.scopes import GuildScope
 
 
 class ThreadSweep(Struct, frozen=True):
-    """A user's threads from the time between two IDs. The action keeps them for its undo."""
+    """A user's threads created within an ID range. `action_id` retains them for undo."""
 
     user_id: int
     oldest: int = 0
@@ -80,7 +80,7 @@ async def sweep_thread(scope: GuildScope, body: ThreadSweep) -> None:
     else:
         await scope.commit(delete=[channel], events=events)
         purge_channels(runtime, [id])
-    with suppress(ApiError):  # The disk is full. A flag without a thread does no harm.
+    with suppress(ApiError):  # The disk is full. A flag without a thread is harmless.
         await set_thread_flag(scope, channel.parent_id or 0, id, has_thread=False)
 
 

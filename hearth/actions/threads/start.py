@@ -105,12 +105,12 @@ async def _discard(scope: ChannelScope, thread: Channel) -> None:
 
 
 def _slow_mode_key(scope: ChannelScope) -> tuple[int, int]:
-    """Return the key of a person's wait for new threads. Messages have a wait of their own."""
+    """Return the cooldown key for creating threads, which is separate from that for messages."""
     return -scope.channel.id, scope.caller.user_id
 
 
 def check_thread_slow_mode(scope: ChannelScope) -> bool:
-    """Refuse a caller who has to wait in slow mode; return whether slow mode applies to them."""
+    """Raise 429 during the caller's cooldown. Return whether slow mode applies to the caller."""
     if not scope.channel.rate_limit_per_user or scope.caller.kind != "user":
         return False
     if scope.has_permission(P.BYPASS_SLOWMODE):

@@ -45,7 +45,7 @@ CREATE_RATE = Rate(50, per=299)
 """Maximum threads that one caller starts in a channel."""
 
 RECENT_MESSAGE_COUNT = 5
-"""Messages at the end of a channel whose threads need no system message to be noticed."""
+"""A thread on one of the last few messages is visible enough without a system message."""
 
 _PUBLIC_THREAD_TYPES: dict[int, ChannelType] = {
     ChannelType.GUILD_TEXT: ChannelType.PUBLIC_THREAD,

@@ -1,4 +1,4 @@
-"""Changes and deletes threads. `update_channel` and `delete_channel` lead here."""
+"""Updating and deleting threads, on behalf of `update_channel` and `delete_channel`."""
 
 from contextlib import suppress
 from typing import Any
@@ -72,13 +72,13 @@ def _tag_ids(post: Channel | None) -> list[str] | None:
 
 
 async def render_current_thread(scope: ChannelScope) -> ThreadObject:
-    """Return the scope's thread for the caller, with the messages of the last second counted."""
+    """Serialize the scope's thread with up-to-date counters."""
     await update_thread_counters(scope.runtime)
     return render_thread(scope.aggregate, scope.thread, scope.caller.user_id)
 
 
 async def update_thread(scope: ChannelScope, body: ChannelPatch) -> ThreadObject:
-    """Change a thread or post."""
+    """Update a thread or post."""
     thread, now_ms = scope.thread, scope.runtime.wall_ms()
     before = thread.channel
     requested = _requested_values(before, body) | post_values(scope, body)
@@ -120,7 +120,7 @@ def _requested_values(thread: Channel, body: ChannelPatch) -> dict[str, Any]:
 
 
 def _require_edit_permission(scope: ChannelScope, thread: Channel, values: dict[str, Any]) -> None:
-    """Refuse unless the caller may give a thread these new values."""
+    """Raise unless the caller may give a thread these new values."""
     # Moderators lock and unlock archived threads without bringing them back.
     if thread.archived and "archived" not in values and values.keys() - {"locked"}:
         raise ApiError(THREAD_ARCHIVED)
@@ -141,7 +141,7 @@ def _require_edit_permission(scope: ChannelScope, thread: Channel, values: dict[
 async def delete_thread(scope: ChannelScope) -> ThreadObject:
     """Delete a thread, which can be restored for a time. The message that it started from stays.
 
-    Without MANAGE_THREADS, people can erase their own posts until somebody replies.
+    Without MANAGE_THREADS, users can erase their own posts until someone replies.
     """
     thread = scope.thread
     channel, rendered = thread.channel, render_thread(scope.aggregate, thread)
@@ -154,7 +154,7 @@ async def delete_thread(scope: ChannelScope) -> ThreadObject:
         return rendered
     scope.require(P.MANAGE_THREADS)
     await scope.commit(hide=[channel], audit=[thread_audit(channel, None)], events=events)
-    with suppress(ApiError):  # The disk is full. A flag without a thread does no harm.
+    with suppress(ApiError):  # The disk is full. A flag without a thread is harmless.
         await set_thread_flag(scope, channel.parent_id or 0, channel.id, has_thread=False)
     await update_thread_notices(scope, channel.id)
     return rendered
@@ -172,7 +172,7 @@ async def _is_own_unanswered_post(scope: ChannelScope) -> bool:
 
 
 async def update_thread_notices(scope: GuildScope, thread_id: int) -> None:
-    """Give the messages that announce a thread its present title, or none if it is deleted."""
+    """Give the messages that announce a thread its current title, or none if it is deleted."""
     with suppress(ApiError):  # The disk is full. `sync_stale` still follows a deletion.
         await sync_copies(scope.runtime, await scope.runtime.metadata.copies_of([thread_id]))
 
@@ -180,7 +180,7 @@ async def update_thread_notices(scope: GuildScope, thread_id: int) -> None:
 async def set_thread_flag(
     scope: GuildScope, channel_id: int, message_id: int, *, has_thread: bool
 ) -> None:
-    """Set or clear the flag HAS_THREAD of a message, if the message exists."""
+    """Set or clear the HAS_THREAD flag of a message, if the message exists."""
     runtime = scope.runtime
     if (first := try_decode_message(runtime.log.get(channel_id, message_id))) is None:
         return

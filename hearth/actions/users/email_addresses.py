@@ -1,7 +1,7 @@
-"""A person's e-mail address: how it is set, confirmed and changed (discord-userdoccers, "Users").
+"""Setting, verifying and changing email addresses (discord-userdoccers, "Users").
 
-Only the person and the operator's commands see the address. Several accounts may share one, because
-a refusal would tell who else has an account here.
+Only the user and the operator's commands see an address. Accounts may share one, because rejecting
+duplicates would reveal who has an account.
 """
 
 import secrets
@@ -32,14 +32,13 @@ from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import HumanScope, PublicScope, Scope
 
 CONFIRMATION_TTL_HOURS = 24
-"""Hours for which the link in a confirmation email is valid."""
 
 CHANGE_NOTICE_TIMEOUT_HOURS = 72
-"""Hours for which Hearth tries to tell an address that it was replaced."""
+"""How long to keep trying to notify the old address."""
 
 
 class EmailChange(Struct):
-    """A change of an address: what to store, and how the account looks then."""
+    """The rows to save and delete for an address change, and the resulting address."""
 
     save: list[Entity] = []
     delete: list[Entity] = []
@@ -57,7 +56,7 @@ def decrypt_address(runtime: Runtime, row: EmailAddress | None) -> str | None:
 
 
 async def confirmed_address(runtime: Runtime, user_id: int) -> str | None:
-    """Return the address to which a person gets email, if they have confirmed it."""
+    """Return the address to which a user gets email, if they have confirmed it."""
     row = await runtime.metadata.get_email_address(user_id)
     return None if row is None or row.verified_at_ms is None else decrypt_address(runtime, row)
 
@@ -98,7 +97,7 @@ async def prepare_email_change(
 
 
 async def notify_email_change(scope: Scope, user: User, change: EmailChange) -> None:
-    """Ask the new address for a confirmation, and tell the old one that it was replaced."""
+    """Send a verification link to the new address, and a notice to the old one."""
     if change.row is not None:
         await send_confirmation(scope, user, change.row)
     if change.old_address is not None:
@@ -117,7 +116,7 @@ async def notify_email_change(scope: Scope, user: User, change: EmailChange) -> 
 
 
 async def send_confirmation(scope: Scope, user: User, row: EmailAddress) -> bool:
-    """Send the link that confirms an address. Return False if too many letters went there."""
+    """Send a verification link. Return False if the address is rate limited."""
     runtime = scope.runtime
     to = decrypt_address(runtime, row)
     if to is None or not acquire_email_quota(runtime, row.user_id, "confirm", to):
@@ -138,9 +137,10 @@ async def send_confirmation(scope: Scope, user: User, row: EmailAddress) -> bool
 
 @operation("POST", "/auth/verify", rate=Rate(10, per=60))
 async def verify_email(scope: PublicScope, body: VerifyEmailForm) -> VerifiedEmailObject:
-    """Confirm an e-mail address with the link that was sent there.
+    """Confirm an email address with the link that was sent there.
 
-    The reply has no token: the link may have reached a stranger, if the address was mistyped.
+    The response includes no token: the link may have reached a stranger, if the address was
+    mistyped.
     """
     payload = unseal_ticket(scope.runtime.settings.key, "verify", body.token)
     if payload is None:
@@ -161,7 +161,7 @@ async def verify_email(scope: PublicScope, body: VerifyEmailForm) -> VerifiedEma
 
 @operation("POST", "/auth/verify/resend", rate=Rate(3, per=300))
 async def resend_verification(scope: HumanScope) -> None:
-    """Send the link that confirms the caller's e-mail address again."""
+    """Send the link that confirms the caller's email address again."""
     runtime, caller_id = scope.runtime, scope.caller.user_id
     if not runtime.email.is_enabled:
         raise email_disabled_error("email")
@@ -174,7 +174,7 @@ async def resend_verification(scope: HumanScope) -> None:
 
 
 class EmailConfirmation(Struct, kw_only=True):
-    """The beginning of the hash of the address that a link confirms."""
+    """A prefix of the hash of the address that a link verifies."""
 
     mark: str
 
@@ -191,7 +191,7 @@ def mark_confirmed(
 
 
 def email_disabled_error(field: str) -> ApiError:
-    """Return the refusal of a request that needs e-mail, on a server without it."""
+    """Return the error for a request that needs email, on a server without it."""
     message = "This server sends no e-mail; ask the operator for `hearth admin user reset`."
     leaf = {"code": "NOT_SUPPORTED_YET", "message": message}
     return ApiError(FEATURE_DISABLED, {"errors": {field: {"_errors": [leaf]}}})

@@ -1,6 +1,6 @@
-"""The queue of letters about accounts. It survives restarts, and tries again for a while.
+"""A persistent queue of account emails, with retries.
 
-Letters carry links that set passwords, so they are sealed until they are sent.
+Emails can contain password reset links, so they are stored encrypted.
 """
 
 import asyncio
@@ -25,30 +25,27 @@ logger = logging.getLogger(__name__)
 HOUR_S = 3600
 
 MAX_HOURLY_PER_ADDRESS = 5
-"""Maximum letters of one kind to one address within an hour."""
 
 MAX_HOURLY_PER_USER = 20
-"""Maximum letters for one account within an hour."""
 
 BATCH_SIZE = 20
-"""Letters that are read from the queue at a time."""
 
 INITIAL_RETRY_DELAY_S, MAX_RETRY_DELAY_S = 30, 900
-"""Delays before another attempt. Each attempt doubles the delay."""
+"""Bounds of the exponential backoff."""
 
 POLL_INTERVAL_S = 15.0
-"""Interval at which the queue is read if no new letter comes."""
+"""A new email wakes the queue earlier."""
 
 
 def hash_email_address(runtime: Runtime, address: str) -> bytes:
-    """Return the keyed hash that finds an address. Case and Punycode do not count."""
+    """Return the keyed hash for looking up an address, ignoring case and Punycode."""
     return keyed_hash(
         runtime.settings.key, "mail address", deliverable_email(address).lower().encode()
     )
 
 
 def acquire_email_quota(runtime: Runtime, user_id: int, kind: str, address: str) -> bool:
-    """Count a letter against the limits of its person and its address. Return whether it may go."""
+    """Charge the user's and the address's rate limits. Return whether the email may be sent."""
     sent, now, scale = runtime.counters.letters, runtime.clock.now(), runtime.settings.scale
     key = kind, hash_email_address(runtime, address).hex()
     return not (
@@ -60,7 +57,7 @@ def acquire_email_quota(runtime: Runtime, user_id: int, kind: str, address: str)
 async def enqueue_email(
     runtime: Runtime, user_id: int, email: OutgoingEmail, *, hours: int
 ) -> None:
-    """Put a letter into the queue. It is dropped if the mail server takes it in none of `hours`."""
+    """Queue an email. It is dropped if it cannot be delivered within `hours`."""
     id, now = runtime.make_id(), runtime.wall_ms()
     payload = msgspec.json.encode(email)
     row = QueuedEmail(
@@ -85,7 +82,7 @@ async def enqueue_account_email(
     hours: int,
     facts: str = "",
 ) -> None:
-    """Write an email about a person's account, and put it into the queue. See `enqueue_email`."""
+    """Render an account email and queue it with `enqueue_email`."""
     email = render_account_email(
         to,
         template,
@@ -99,7 +96,7 @@ async def enqueue_account_email(
 
 
 async def run_email_queue(runtime: Runtime) -> None:
-    """Send letters until cancelled."""
+    """Send queued emails until canceled."""
     waiting = runtime.email.wakeup
     while True:
         waiting.clear()
@@ -117,7 +114,7 @@ async def run_email_queue(runtime: Runtime) -> None:
 
 
 async def send_due_emails(runtime: Runtime) -> int:
-    """Send the letters that are due; return how many the mail server took."""
+    """Send due emails, and return how many the mail server accepted."""
     accepted = 0
     while rows := await runtime.metadata.list_due_emails(runtime.wall_ms(), BATCH_SIZE):
         for row in rows:
@@ -126,7 +123,7 @@ async def send_due_emails(runtime: Runtime) -> int:
 
 
 async def _send_email(runtime: Runtime, row: QueuedEmail) -> bool:
-    """Send one letter. Afterwards the letter is gone from the queue, or due later."""
+    """Try to send an email, then remove or reschedule it."""
     mailer, done = runtime.email.mailer, runtime.email.sent_ids
     if row.id in done:
         await runtime.write([], [row])

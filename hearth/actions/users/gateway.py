@@ -1,4 +1,4 @@
-"""Commands and facts of the gateway: its address, and members of guilds."""
+"""Gateway discovery, and the gateway commands that request guild data."""
 
 from contextlib import suppress
 from typing import Annotated, Any
@@ -26,11 +26,11 @@ FULL_LIST_RATE = Rate(1, per=30)
 """Rate limit for requests of all members of a guild."""
 
 MAX_REQUESTED_GUILDS = 100
-"""Maximum guilds in one command of a person."""
+"""Maximum guilds in one command of a user."""
 
 IDENTIFIES_PER_DAY = 1000
 MAX_CONCURRENCY = 16
-"""Shards of a bot that can identify at the same time."""
+"""Shards of a bot that can identify concurrently."""
 
 IDENTIFY_RATE = Rate(8, per=5)
 """Rate limit of shards with the same number modulo `MAX_CONCURRENCY`. Discord allows one."""
@@ -40,7 +40,7 @@ _DAY_BUCKET = "start_session day"
 
 
 class MemberRequestResult(Struct):
-    """The answer to opcode 8: members in order, and the IDs that are no members."""
+    """The response to opcode 8: the matching members in order, and the IDs not found."""
 
     guild_id: int
     user_ids: list[int]
@@ -66,7 +66,7 @@ class RequestGuildMembers(Struct, kw_only=True):
 
 
 def sanitize_nonce(nonce: Any) -> str | None:
-    """Return the nonce for the answer, or None if it is invalid or too long."""
+    """Return the nonce for the response, or None if it is invalid or too long."""
     if isinstance(nonce, str) and len(nonce.encode()) <= MAX_NONCE_BYTES:
         return nonce
     return None
@@ -104,13 +104,13 @@ async def get_bot_gateway(scope: BotScope) -> GatewayBotObject:
     name="start_session", rate=Rate(IDENTIFY_RATE.limit * MAX_CONCURRENCY, per=IDENTIFY_RATE.per)
 )
 async def start_session(scope: BotScope) -> None:
-    """Count an IDENTIFY of a bot's shard. Refused ones do not count for the daily limit.
+    """Count an IDENTIFY of a bot's shard. Rejected ones do not count for the daily limit.
 
     (Discord topic "Gateway", "Rate limiting" and "Max concurrency".)
     """
     scope.rate_limit(f"start_session {int(scope.params['shard']) % MAX_CONCURRENCY}", IDENTIFY_RATE)
     scope.rate_limit(_DAY_BUCKET, DAILY_IDENTIFY_RATE)
-    # Sanction checks need the owner, and the bot must be able to post during a database outage.
+    # Cache the bot's owner for sanction checks, so that it can post during a database outage.
     await scope.runtime.applications.find(scope.caller.user_id)
 
 
@@ -152,7 +152,7 @@ class RequestSoundboardSounds(Struct, kw_only=True):
 
 
 class SoundboardSounds(Struct, kw_only=True):
-    """The answer to opcode 31 for one guild."""
+    """The response to opcode 31 for one guild."""
 
     guild_id: str
     soundboard_sounds: list[SoundObject]
@@ -175,7 +175,7 @@ class RequestChannelInfo(Struct, kw_only=True):
 
 
 class ChannelInfoObject(Struct, kw_only=True, omit_defaults=True):
-    """The requested facts about a voice channel; null if there is none."""
+    """The requested fields of a voice channel."""
 
     id: str
     status: str | UnsetType | None = UNSET
@@ -183,7 +183,7 @@ class ChannelInfoObject(Struct, kw_only=True, omit_defaults=True):
 
 
 class ChannelInfo(Struct, kw_only=True):
-    """The answer to opcodes 36 and 43. Channels without any fact are left out."""
+    """The response to opcodes 36 and 43. Channels with nothing to report are omitted."""
 
     guild_id: str
     channels: list[ChannelInfoObject]
@@ -225,7 +225,7 @@ class RequestLastMessages(Struct, kw_only=True):
 
 
 class LastMessages(Struct, kw_only=True):
-    """The answer to opcode 34, in the order of the requested channels."""
+    """The response to opcode 34, in the order of the requested channels."""
 
     guild_id: str
     messages: list[MessageObject]

@@ -9,16 +9,15 @@ from hearth.runtime.runtime import Runtime
 logger = logging.getLogger(__name__)
 
 BATCH_SIZE = 2000
-"""Maximum visits in one transaction."""
 
 
 def today(runtime: Runtime) -> int:
-    """Return the present day as a `LastSeen` counts it."""
+    """Return the current day number, as `LastSeen` stores it."""
     return runtime.wall_ms() // DAY_MS
 
 
 def is_recently_active(runtime: Runtime, user_id: int) -> bool:
-    """Return whether a user is connected, or was here since visits were last saved."""
+    """Return whether a user is connected or has been active since the last flush."""
     if user_id in runtime.activity.visitors:
         return True
     aggregate = runtime.aggregates.get(user_id)
@@ -26,7 +25,7 @@ def is_recently_active(runtime: Runtime, user_id: int) -> bool:
 
 
 async def flush_last_seen(runtime: Runtime) -> None:
-    """Save who was here since the last call, and once a day who is still connected."""
+    """Record users who were active since the last flush and, once a day, all connected users."""
     activity, day = runtime.activity, today(runtime)
     if activity.day != day:
         activity.day = day
@@ -44,5 +43,5 @@ async def flush_last_seen(runtime: Runtime) -> None:
             logger.warning("visits not saved yet count=%d", len(pending) - start)
             return
         activity.visitors.difference_update(batch)
-    # A set keeps its size in memory when it is emptied.
+    # Emptying a set does not shrink its allocation.
     activity.visitors = set(activity.visitors)

@@ -1,6 +1,6 @@
 """The list of recent mentions (discord-userdoccers, "User", mentions).
 
-The list has only messages that the person can read now.
+The list has only messages that the user can read now.
 """
 
 from msgspec import Struct
@@ -27,8 +27,8 @@ RECENT_DAYS = 7
 BADGE_DAYS = 30
 """Days for which mentions of everyone and of roles count for a badge.
 
-Without this limit, channels that somebody never opens would keep their mentions forever. Mentions
-of the person and in DMs count until they are read.
+Without this limit, channels that someone never opens would keep their mentions forever. Mentions of
+the user and in DMs count until they are read.
 """
 
 PAGE_SIZE = 100
@@ -88,7 +88,7 @@ async def delete_recent_mention(scope: HumanScope, message_id: int) -> None:
 async def _load_mentions(
     scope: HumanScope, query: RecentMentionsQuery, before: int, *, after: int = 0
 ) -> list[Mention]:
-    """Return a page of mentions between two IDs, in channels that the caller sees."""
+    """Return a page of mentions between two IDs, in channels that the caller can see."""
     runtime, caller_id = scope.runtime, scope.caller.user_id
     targets, channel_ids = {caller_id}, list[int]()
     guild_ids = await runtime.metadata.user_guild_ids(caller_id)
@@ -138,7 +138,7 @@ async def _render_mentions(
         except ApiError as exc:
             if exc.error.status == 429:
                 raise
-            continue  # The caller cannot read this channel any more.
+            continue  # The caller cannot read this channel anymore.
         rendered += response.value
     return sorted(rendered, key=lambda mention: mention.id, reverse=True)
 
@@ -168,7 +168,7 @@ def _mentions_caller(scope: ChannelScope, requested: MentionLookup, message: Mes
 
 
 async def trim_mentions(runtime: Runtime) -> int:
-    """Delete mentions that neither the list nor a badge shows; return their number."""
+    """Delete mentions that neither the list nor a badge shows, and return the count."""
     now = runtime.wall_ms()
     recent = first_id(now - RECENT_DAYS * DAY_MS)
     return await runtime.metadata.trim_mentions(recent, first_id(now - BADGE_DAYS * DAY_MS))

@@ -10,7 +10,7 @@ from hearth.runtime.scopes import HumanScope
 
 
 async def load_notes(runtime: Runtime, user_id: int) -> dict[str, str]:
-    """Return a person's notes by user ID."""
+    """Return a user's notes by user ID."""
     return {str(row.other_id): row.note for row in await runtime.metadata.notes(user_id)}
 
 

@@ -1,7 +1,7 @@
-"""Presences: how those of a user's sessions are merged, and reach guilds and friends.
+"""Merges session presences and fans them out to guilds and friends.
 
-A change takes effect in the user's aggregate at once. Then it waits in one queue, which keeps the
-order of changes the same in all guilds (decision 0124).
+A change applies to the user's aggregate immediately. It then goes through a single queue, so all
+guilds see changes in the same order.
 """
 
 import asyncio
@@ -39,7 +39,7 @@ from hearth.runtime.scopes import GuildScope, Scope, SystemScope, SystemUserScop
 logger = logging.getLogger(__name__)
 
 MAX_CONCURRENT_LOADS = 8
-"""Maximum guilds that load at once for their presences. Guilds with messages wait behind them."""
+"""Limits guild loads for presence updates, which would delay loads for messages."""
 
 _DEFAULT_PRESENCE = PresencePut()
 
@@ -49,7 +49,7 @@ async def update_presence(scope: UserScope, body: PresencePut) -> None:
     """Set the presence of one of the caller's sessions."""
     if not body.afk:
         scope.runtime.activity.record(scope.caller.user_id)
-    # A new owner does not know yet whether others have seen the session.
+    # A new leader does not know whether others have seen this session.
     was_seen = "unseen" not in scope.params
     await _update_sessions(
         scope.runtime,
@@ -59,9 +59,9 @@ async def update_presence(scope: UserScope, body: PresencePut) -> None:
 
 @operation(name="set_session_presence")
 async def set_session_presence(scope: SystemUserScope, body: PresencePut | None) -> None:
-    """Set the presence of a session that begins or ends, without a rate limit.
+    """Set a starting or ending session's presence, without a rate limit.
 
-    With the parameter `quiet`, nobody is told: the presence is the same as before a restart.
+    `quiet` suppresses events, for a presence that is restored after a restart.
     """
     await _update_sessions(
         scope.runtime, [_session_from_params(scope, int(scope.params["user_id"]), body)]
@@ -95,7 +95,7 @@ async def _update_sessions(runtime: Runtime, sessions: Iterable[SessionPresence]
 
 
 def _apply_session(runtime: Runtime, session: SessionPresence) -> PresenceChange | None:
-    """Change the presence of one session; return what that means for others, if anything."""
+    """Update the presence of one session; return what that means for others, if anything."""
     user_id, put = session.user_id, session.put
     aggregate = runtime.user_aggregate(user_id)
     aggregate.used_at = runtime.clock.now()
@@ -104,7 +104,7 @@ def _apply_session(runtime: Runtime, session: SessionPresence) -> PresenceChange
     others = tuple(
         [presence for presence in aggregate.presences if presence.session_id != session.session_id]
     )
-    # Most sessions have equal parts. Sharing them saves 130 bytes for each.
+    # Most sessions have identical values. Interning them saves 130 bytes each.
     client, put = intern(session.client), _DEFAULT_PRESENCE if put == _DEFAULT_PRESENCE else put
     own = () if put is None else (ClientPresence(session.session_id, client, put),)
     is_unknown = len(others) == len(aggregate.presences)
@@ -118,20 +118,20 @@ def _apply_session(runtime: Runtime, session: SessionPresence) -> PresenceChange
     if not has_changed and not disconnected:
         return None
     quiet = session.quiet
-    # From now on, others know nothing from a former owner that another session must take back.
+    # Any presence that a previous leader published has now been retracted.
     aggregate.went_offline |= has_changed and not quiet and after is None
     return PresenceChange(user_id, after, quiet, disconnected, has_changed and not quiet, was_seen)
 
 
 async def _enqueue(runtime: Runtime, changes: Sequence[PresenceChange]) -> None:
-    """Let the changes follow all earlier ones, and wait until guilds in memory have them."""
+    """Queue changes in order, and wait until the loaded guilds have them."""
     fan_out = partial(_fan_out, runtime)
     if tasks := {runtime.presence_fanout.queue.add(change, fan_out) for change in changes}:
         await asyncio.wait(tasks)
 
 
 async def _fan_out(runtime: Runtime, changes: list[PresenceChange]) -> None:
-    """Show changes to the guilds of their users, in one commit for each guild, and to friends."""
+    """Publish changes to friends and guilds, with one commit per guild."""
     audiences = await _load_audiences(
         runtime, {change.user_id for change in changes if not change.only_in}
     )
@@ -153,7 +153,8 @@ async def _fan_out(runtime: Runtime, changes: list[PresenceChange]) -> None:
         waiting.setdefault(guild_id, []).extend(guild_changes)
         if guild_id in runtime.aggregates:
             await _announce(runtime, guild_id)
-        elif is_new:  # The queue must not wait: log-ins read no commands meanwhile.
+        # Do not block the queue: connecting sessions read no commands until it drains.
+        elif is_new:
             runtime.presence_fanout.loads.add(guild_id, partial(_load_and_announce, runtime))
 
 
@@ -168,7 +169,7 @@ async def _load_and_announce(runtime: Runtime, guild_ids: list[int]) -> None:
 
 
 async def _announce(runtime: Runtime, guild_id: int) -> None:
-    """Give a guild the changes that wait for it. A failure does not concern other guilds."""
+    """Apply a guild's pending changes. A failure does not affect other guilds."""
     announce = OPERATIONS["announce_presence"]
     try:
         try:
@@ -177,7 +178,7 @@ async def _announce(runtime: Runtime, guild_id: int) -> None:
             changes = runtime.presence_fanout.waiting.pop(guild_id, [])
         await dispatch(runtime, announce, SYSTEM, {"guild_id": guild_id}, PresenceBatch(changes))
     except ApiError:
-        pass  # The guild was deleted, or the database is away.
+        pass  # The guild was deleted, or the database is unavailable.
     except Exception:
         logger.exception("presences not shown guild=%d", guild_id)
 
@@ -199,14 +200,14 @@ async def _load_audiences(
 
 
 class PresenceBatch(Struct):
-    """Changes on their way to one guild, in order."""
+    """Presence changes for one guild, in order."""
 
     changes: list[PresenceChange]
 
 
 @operation(name="announce_presence")
 async def announce_presence(scope: GuildScope, body: PresenceBatch) -> None:
-    """Store presences of members in the guild's snapshot, and tell its sessions."""
+    """Store presences in the guild's snapshot, and publish them."""
     members, presences = scope.snapshot.members, scope.snapshot.presences
     ids = (change.user_id for change in body.changes)
     stored = {
@@ -232,7 +233,7 @@ async def announce_presence(scope: GuildScope, body: PresenceBatch) -> None:
                 former[user_id] = old
             if not change.quiet:
                 events.append(PresenceUpdate(user_id, change.presence))
-    # Copies drop the events of a saved presence that they have already: see `Runtime.receive`.
+    # Replicas drop the events for a presence that they already have: see `Runtime.receive`.
     save = [
         change for i, change in newest.items() if change is not None and change != stored.get(i)
     ]
@@ -257,7 +258,7 @@ async def get_presence(runtime: Runtime, user_id: int) -> Presence | None:
 
 
 async def get_presences(runtime: Runtime, user_ids: Sequence[int]) -> dict[int, Presence | None]:
-    """Return `get_presence` by user. Questions to another process travel together."""
+    """Return presences by user ID. RPCs to another process are batched."""
     if runtime.is_leader or len(user_ids) < 2:
         return {user_id: await get_presence(runtime, user_id) for user_id in user_ids}
     found = await asyncio.gather(*(get_presence(runtime, user_id) for user_id in user_ids))

@@ -1,4 +1,4 @@
-"""Read markers, and the mention badges that depend on them (discord-userdoccers, "Read states")."""
+"""Read states, and the mention badges that depend on them (discord-userdoccers, "Read states")."""
 
 from collections.abc import Iterable
 
@@ -68,7 +68,7 @@ async def _unread_mentions(scope: MessageScope) -> int:
 
 @operation("DELETE", "/channels/{channel_id}/messages/ack", rate=Rate(20, per=10))
 async def delete_ack(scope: MessageScope) -> None:
-    """Delete the caller's read marker of a channel."""
+    """Delete the caller's read state of a channel."""
     _require_human(scope.caller)
     await scope.runtime.delete_read_state(scope.caller.user_id, scope.channel.id)
 
@@ -119,7 +119,7 @@ def _require_human(who: Principal) -> None:
 
 
 async def load_user_state(runtime: Runtime, user_id: int) -> UserState:
-    """Return a person's settings and read markers, including those not saved yet."""
+    """Return a user's settings and read states, including those not saved yet."""
     if runtime.read_states.has_unwritten(user_id):
         await runtime.read_states.flush()
     return await runtime.metadata.user_state(user_id)
@@ -132,11 +132,11 @@ async def build_read_states(
     aggregates: Iterable[Aggregate],
     dm_ids: Iterable[int],
 ) -> list[ReadStateObject]:
-    """Return a person's read markers, and the mentions after each of them.
+    """Return a user's read states, and the mentions after each of them.
 
-    Mentions of the person always count. Mentions of everyone and of roles, and messages of private
-    channels, count unless the person muted or suppressed them. An expired mute does not count. The
-    result can have channels that the person no longer sees: the caller must remove them.
+    Mentions of the user always count. Mentions of everyone and of roles, and messages of DMs, count
+    unless the user muted or suppressed them. An expired mute does not count. The result can have
+    channels that the user no longer sees: the caller must remove them.
     """
     now = runtime.wall_ms()
     settings = {setting.guild_id: setting for setting in user_state.notification_settings}

@@ -117,9 +117,7 @@ async def _validate_friend_request(
     mine: Relationship | None,
     theirs: Relationship | None,
 ) -> None:
-    """Raise an error if `caller_id` cannot send a request now. Blocked users get the same error as
-    strangers.
-    """
+    """Raise if the caller cannot send a friend request. The error does not reveal a block."""
     if runtime.user(user_id).is_deleted or (theirs is not None and theirs.type == BLOCKED):
         raise ApiError(NO_FRIEND_REQUESTS)
     if await _count_relationships(runtime, caller_id, FRIEND, OUTGOING) >= MAX_RELATIONSHIPS:
@@ -192,7 +190,7 @@ async def _block(
 async def update_relationship(
     scope: RelationshipScope, user_id: int, body: RelationshipPatch
 ) -> None:
-    """Set a friend's nickname, which only the caller sees."""
+    """Set a friend's nickname, which only the caller can see."""
     runtime, caller_id = scope.runtime, scope.caller.user_id
     mine = await runtime.metadata.relationship(caller_id, user_id)
     if mine is None or mine.type != FRIEND:

@@ -1,4 +1,4 @@
-"""Settings of a person's clients and notifications.
+"""Settings of a user's clients and notifications.
 
 The server itself reads few of them. (discord-userdoccers, "User settings", "User settings proto"
 and "Guild settings".)
@@ -52,20 +52,20 @@ from hearth.runtime.scopes import HumanScope, Scope, SystemUserScope
 from hearth.runtime.user_settings import load_user_settings
 
 DM_GUILD_ID = 0
-"""Stands for private channels in place of a guild's ID."""
+"""The guild ID under which DM notification settings are stored."""
 
 
 # Settings in JSON
 
 
 async def friend_sources(runtime: Runtime, user_id: int) -> FriendSources:
-    """Return who can send friend requests to a person."""
+    """Return who can send friend requests to a user."""
     stored = (await load_user_settings(runtime, user_id)).friend_source_flags
     return stored or msgspec.convert(DEFAULT_USER_SETTINGS["friend_source_flags"], FriendSources)
 
 
 def render_settings(stored: UserSettingsPatch) -> dict[str, Any]:
-    """Return all settings, with IDs as strings. `stored` has the changed ones."""
+    """Merge stored settings into the defaults, with IDs as strings."""
     return DEFAULT_USER_SETTINGS | _serialize_settings(stored)
 
 
@@ -90,7 +90,7 @@ async def get_user_settings(scope: HumanScope) -> dict[str, Any]:
 
 @operation("PATCH", "/users/@me/settings", rate=Rate(30, per=60), commits=True)
 async def update_user_settings(scope: HumanScope, body: UserSettingsPatch) -> dict[str, Any]:
-    """Change settings that the caller's clients share.
+    """Update settings that the caller's clients share.
 
     Settings that Discord does not document are ignored.
     """
@@ -105,7 +105,7 @@ async def update_user_settings(scope: HumanScope, body: UserSettingsPatch) -> di
 async def _save_settings(
     scope: Scope, user_id: int, before: UserSettingsPatch, body: UserSettingsPatch
 ) -> UserSettingsPatch:
-    """Save changes of a person's settings; return all that the person has changed."""
+    """Apply a settings patch, and return all non-default settings."""
     changes = {name: value for name, value in _fields(body).items() if value is not UNSET}
     after = replace(before, **changes)
     if after != before:
@@ -119,7 +119,7 @@ async def _save_settings(
 
 @operation(name="restrict_guild", commits=True)
 async def restrict_guild(scope: SystemUserScope, guild_id: int) -> None:
-    """Turn off direct messages from a guild that a person has just joined."""
+    """Turn off direct messages from a guild that a user has just joined."""
     user_id = int(scope.params["user_id"])
     before = await load_user_settings(scope.runtime, user_id)
     requested = {*(before.restricted_guilds or ()), guild_id}
@@ -132,14 +132,14 @@ async def restrict_guild(scope: SystemUserScope, guild_id: int) -> None:
 
 @operation(name="learn_locale", commits=True)
 async def learn_locale(scope: SystemUserScope, body: ClientLanguage) -> None:
-    """Keep the language of a person's client, unless their settings have one."""
+    """Save the client's language as the user's locale, unless one is set."""
     await adopt_client_locale(scope, int(scope.params["user_id"]), body.language)
 
 
 async def adopt_client_locale(scope: Scope, user_id: int, language: str) -> None:
-    """Keep the language of a person's client, unless their settings have one.
+    """Set the user's locale from an Accept-Language header, unless one is set.
 
-    `language` is the header Accept-Language. The caller must hold the lock of the user's aggregate.
+    The caller must hold the user's lock.
     """
     locale, stored = negotiate_locale(language), await load_user_settings(scope.runtime, user_id)
     if locale and stored.locale is UNSET:
@@ -206,7 +206,7 @@ async def update_proto_settings(
 async def update_notification_settings(
     scope: HumanScope, guild_id: str, body: NotificationSettingsPatch
 ) -> NotificationSettingsObject:
-    """Change the notifications of a guild, or with `@me` those of private channels."""
+    """Update the notification settings for a guild, or for DMs with `@me`."""
     (changed,) = await _update_notifications(scope, {guild_id: body}, nested=False)
     return changed
 
@@ -215,7 +215,7 @@ async def update_notification_settings(
 async def update_all_notification_settings(
     scope: HumanScope, body: NotificationSettingsBulk
 ) -> list[NotificationSettingsObject]:
-    """Change the notifications of several guilds."""
+    """Update the notification settings for several guilds."""
     return await _update_notifications(scope, body.guilds, nested=True)
 
 
@@ -291,7 +291,7 @@ def _changed_fields(patch: dict[str, Any]) -> dict[str, Any]:
 
 
 def settings_from_state(user_state: UserState) -> dict[str, Any]:
-    """Return all shared settings of a person."""
+    """Return all shared settings of a user."""
     for setting in user_state.settings:
         if setting.kind == JSON_SETTINGS:
             return render_settings(msgspec.json.decode(setting.data, type=UserSettingsPatch))
@@ -301,7 +301,7 @@ def settings_from_state(user_state: UserState) -> dict[str, Any]:
 def render_notification_settings(
     runtime: Runtime, user_state: UserState, guild_ids: Collection[int]
 ) -> list[NotificationSettingsObject]:
-    """Return the notification settings of these guilds and of private channels."""
+    """Return the notification settings of these guilds and of DMs."""
     now = runtime.wall_ms()
     return [
         notification_settings_object(setting, now)

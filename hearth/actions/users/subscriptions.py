@@ -1,4 +1,4 @@
-"""Member lists, members and typing that people's clients follow. The gateway stores them."""
+"""Subscriptions to member lists, members and typing. The gateway holds their state."""
 
 from hearth.core.errors import USERS_ONLY, ApiError
 from hearth.core.operations import operation
@@ -9,16 +9,16 @@ from hearth.runtime.scopes import GuildScope
 
 @operation(name="subscribe_guild", op=14, rate=Rate(120, per=60))
 async def subscribe_guild(scope: GuildScope, body: SubscribeGuild) -> GuildSubscription:
-    """Follow parts of a guild's member lists, some members, and typing. For people only.
+    """Subscribe to member list ranges, individual members and typing. Not available to bots.
 
-    Each event checks again what the session can see.
+    Visibility is rechecked for each event.
     """
     return _subscribe(scope, body)
 
 
 @operation(name="subscribe_guilds", op=37, rate=Rate(120, per=60))
 async def subscribe_guilds(scope: GuildScope, body: SubscribeGuilds) -> GuildSubscription:
-    """Follow parts of several guilds, each as in opcode 14. For people only."""
+    """Subscribe to several guilds at once, as with opcode 14. Not available to bots."""
     return _subscribe(scope, body.subscriptions[scope.guild.id])
 
 

@@ -1,6 +1,6 @@
 """The caller's own account, other users, and the caller's guilds (reference, "User resource").
 
-Operations for people's clients are in discord-userdoccers, "Users".
+Operations for users' clients are in discord-userdoccers, "Users".
 """
 
 import asyncio
@@ -86,9 +86,9 @@ async def render_own_user(
     mfa: bool | None = None,
     email: EmailChange | None = None,
 ) -> PrivateUserObject:
-    """Return a user as shown to themselves. Arguments replace what would be read."""
+    """Serialize a user's own account. Keyword arguments override the stored values."""
     metadata = runtime.metadata
-    # These reads begin together, which takes less time than one after the other.
+    # Read concurrently to reduce latency.
     _, stored, factor, address, locale = await asyncio.gather(
         runtime.load_users([user_id]),
         metadata.account(user_id),
@@ -104,7 +104,7 @@ async def render_own_user(
 
 
 def render_ready_user(runtime: Runtime, user_id: int, ready: ReadyData) -> PrivateUserObject:
-    """Return a user who logs in as shown to themselves."""
+    """Serialize a user's own account for READY."""
     locale = locale_in(ready.personal.settings)
     user = runtime.user(user_id)
     return _render_private_user(runtime, user, ready.account, ready.address, locale, mfa=ready.mfa)
@@ -136,7 +136,7 @@ def _render_private_user(
 
 @operation("GET", "/users/@me", oauth="identify", anywhere=True)
 async def get_my_user(scope: UserScope) -> PrivateUserObject:
-    """Return the caller's own account. A Bearer token sees the address with the scope `email`."""
+    """Return the caller's account. Bearer tokens need the `email` scope to see the address."""
     rendered, bearer = (
         await render_own_user(scope.runtime, scope.caller.user_id),
         scope.caller.bearer,
@@ -158,9 +158,9 @@ async def get_my_user(scope: UserScope) -> PrivateUserObject:
     body_bytes=IMAGE_BODY_BYTES,
 )
 async def update_my_user(scope: UserScope, body: MyUserPatch) -> PrivateUserObject:
-    """Change the caller's name, profile, images, e-mail address or password.
+    """Update the caller's name, profile, images, email address or password.
 
-    A new password ends all other sessions, and the reply has a new token.
+    A new password ends all other sessions, and the response includes a new token.
     """
     runtime, caller_id = scope.runtime, scope.caller.user_id
     bot = scope.caller.kind == "bot"
@@ -201,7 +201,7 @@ async def update_my_user(scope: UserScope, body: MyUserPatch) -> PrivateUserObje
     try:
         if body.new_password:
             store_only.append(await make_credential(caller_id, body.new_password))
-            # Somebody who had the account can have authorized an application of their own.
+            # An intruder may have authorized their own application.
             delete += await runtime.metadata.list_authorizations(caller_id)
             delete += await password_reset_links(runtime, caller_id)
             token = await rotate_token(
@@ -237,7 +237,7 @@ async def _apply_username(scope: UserScope, user: User, requested: str, *, bot: 
     """Return the user with another name; raise an error if the name is not available."""
     name = usernames.normalize_username(requested)
     display_name = usernames.bot_display_name(requested) if bot else user.global_name
-    # Some libraries send the present username with each change. That keeps the capitals.
+    # Some libraries resend the current username with every update. Keep its capitalization.
     if name == user.username and display_name in (None, user.global_name):
         return user
     problem = usernames.bot_name_problem(name) if bot else usernames.username_problem(name)
@@ -274,7 +274,7 @@ async def _apply_banner(
 
 @operation(name="show_user", commits=True)
 async def show_user(scope: GuildScope) -> None:
-    """Tell a guild that a member's name or avatar has changed, and keep the former names."""
+    """Publish a member's new name or avatar to a guild, and record the former names."""
     if scope.caller.kind != "system":
         raise ApiError(UNAUTHORIZED)
     user_id = int(scope.params["user_id"])
@@ -294,7 +294,7 @@ async def show_user(scope: GuildScope) -> None:
 
 @operation(name="confirm_address", commits=True)
 async def confirm_address(scope: SystemUserScope, body: EmailConfirmation) -> None:
-    """Mark a person's e-mail address as confirmed, unless it has changed since the email."""
+    """Mark a user's email address as confirmed, unless it has changed since the email."""
     runtime, user_id = scope.runtime, int(scope.params["user_id"])
     row = mark_confirmed(runtime, await runtime.metadata.get_email_address(user_id), body.mark)
     if row is not None:
@@ -304,7 +304,7 @@ async def confirm_address(scope: SystemUserScope, body: EmailConfirmation) -> No
 
 @operation("PATCH", "/users/@me/profile", commits=True, body_bytes=IMAGE_BODY_BYTES)
 async def update_my_profile(scope: HumanScope, body: MyProfilePatch) -> ProfileMetadata:
-    """Change the caller's profile."""
+    """Update the caller's profile."""
     runtime, caller_id = scope.runtime, scope.caller.user_id
     old = await runtime.metadata.account(caller_id) or Account(user_id=caller_id)
     account, banner = await _apply_banner(scope, _apply_profile(old, body), body)
@@ -367,7 +367,7 @@ async def get_user_profile(scope: HumanScope, user_id: int, query: ProfileQuery)
     )
     mutual: list[MutualGuild] = []
     for guild_id in shared_ids:
-        # This may be a copy of a guild that another process owns. Nothing changes it here.
+        # This may be a replica, which is fine for reading.
         snapshot = (await runtime.load_aggregate(guild_id)).snapshot
         member = None if snapshot is None else snapshot.members.get(user_id)
         if member is None:
@@ -381,7 +381,7 @@ async def get_user_profile(scope: HumanScope, user_id: int, query: ProfileQuery)
     if query.with_mutual_guilds:
         rendered.mutual_guilds = mutual
     if query.with_mutual_friends or query.with_mutual_friends_count:
-        # Anybody can open a DM, so a DM alone must not reveal a user's friends.
+        # Anyone can open a DM, so a DM alone must not reveal a user's friends.
         visible = acquainted and user_id != caller_id and relation != RelationshipType.BLOCKED
         friend_ids = await _mutual_friend_ids(runtime, caller_id, user_id) if visible else []
         if query.with_mutual_friends_count:
@@ -403,7 +403,7 @@ async def _mutual_friend_ids(runtime: Runtime, user_id: int, other_id: int) -> l
 
 
 async def _has_shared_dm(runtime: Runtime, user_id: int, other_id: int) -> bool:
-    """Return whether two users share a private channel."""
+    """Return whether two users share a DM."""
     own_ids = set(await runtime.metadata.dm_channel_ids(user_id))
     return not own_ids.isdisjoint(await runtime.metadata.dm_channel_ids(other_id))
 
@@ -439,7 +439,7 @@ async def list_my_guilds(scope: UserScope, query: MyGuildsQuery) -> list[MyGuild
         ids = ids[: query.limit]
     guilds: list[MyGuildObject] = []
     for guild_id in ids:
-        # This may be a copy of a guild that another process owns. Nothing changes it here.
+        # This may be a replica, which is fine for reading.
         snapshot = (await runtime.load_aggregate(guild_id)).snapshot
         member = None if snapshot is None else snapshot.members.get(caller_id)
         if snapshot is not None and member is not None:

@@ -1,4 +1,4 @@
-"""Tests of the connection to voice, for guests and for the operator."""
+"""Voice connectivity tests for browsers and for the operator."""
 
 import ipaddress
 from collections.abc import Sequence
@@ -15,9 +15,9 @@ from hearth.runtime.scopes import OperatorScope, PublicScope
 
 
 class RouteObject(Struct, frozen=True):
-    """A way to the media server. `protocol` is `udp` or `tcp`.
+    """A route to the media server over `udp` or `tcp`.
 
-    The server answers connectivity checks with this username and password (RFC 8445).
+    The server responds to ICE connectivity checks with these credentials (RFC 8445).
     """
 
     protocol: str
@@ -28,9 +28,9 @@ class RouteObject(Struct, frozen=True):
 
 
 class VoiceCheckObject(Struct, frozen=True):
-    """The ways to the media server, which can be tested for `expires_in` seconds.
+    """Routes to the media server, valid for `expires_in` seconds.
 
-    `ice_servers` are the relays, as RTCIceServer objects.
+    `ice_servers` lists the relays as RTCIceServer objects.
     """
 
     expires_in: int
@@ -39,7 +39,7 @@ class VoiceCheckObject(Struct, frozen=True):
 
 
 class VoiceReport(Struct, frozen=True):
-    """The same for the operator: all ways, or in `fault` why there are none.
+    """All media routes for the operator, or in `fault` the reason why there are none.
 
     `wall_ms` is the server's clock, and `newest_ms` the time of the newest stored object.
     """
@@ -63,7 +63,7 @@ async def check_voice(scope: PublicScope) -> VoiceCheckObject:
         found = await runtime.voice.check()
     except OSError:
         raise ApiError(FEATURE_DISABLED) from None
-    # People outside of the network do not learn its private addresses.
+    # Do not reveal private addresses to external callers.
     is_external = _is_public(request_info(scope, "address"))
     routes = [route for route in _render_routes(found) if not is_external or _is_public(route.host)]
     relays = runtime.voice.relays(scope.caller.user_id if is_authenticated else 0)
@@ -72,7 +72,7 @@ async def check_voice(scope: PublicScope) -> VoiceCheckObject:
 
 @operation(name="report_voice")
 async def report_voice(scope: OperatorScope) -> VoiceReport:
-    """Return the ways to the media server, for the operator to test."""
+    """Return the media server's routes for the operator to test."""
     runtime = scope.runtime
     newest = created_ms(runtime.ids.last)
     fault = ""

@@ -1,4 +1,4 @@
-"""Listed guilds and live stages, as people find them on this server."""
+"""Listed guilds and live stages, as users find them on this server."""
 
 from typing import Annotated
 
@@ -8,11 +8,10 @@ from hearth.core.guilds.invites import InviteChannelObject
 from hearth.core.voice.models import StageInstanceObject
 
 DISCOVERABLE_FEATURE = "DISCOVERABLE"
-"""The feature of a guild that wants to be found."""
 
 
 class DiscoveryQuery(Struct, kw_only=True):
-    """Query of list_discoverable_guilds."""
+    """Query parameters for list_discoverable_guilds."""
 
     query: Annotated[str, Meta(max_length=100)] = ""
     offset: Annotated[int, Meta(ge=0, le=100_000)] = 0
@@ -20,7 +19,7 @@ class DiscoveryQuery(Struct, kw_only=True):
 
 
 class ListedGuildObject(Struct, gc=False, kw_only=True):
-    """A guild as people see it before they join."""
+    """A guild as users see it before they join."""
 
     id: str
     name: str
@@ -34,7 +33,7 @@ class ListedGuildObject(Struct, gc=False, kw_only=True):
 
 
 class ListedGuildsObject(Struct, gc=False, kw_only=True):
-    """One page of listed guilds, and the number of all that fit the search."""
+    """A page of listed guilds, with the total number of matches."""
 
     guilds: list[ListedGuildObject]
     total: int
@@ -43,7 +42,7 @@ class ListedGuildsObject(Struct, gc=False, kw_only=True):
 
 
 class LiveStageObject(Struct, gc=False, kw_only=True):
-    """A live stage with its place, and the number of people there."""
+    """A live stage with its guild, channel and participant count."""
 
     instance: StageInstanceObject
     guild: ListedGuildObject

@@ -1,4 +1,4 @@
-"""Events of requests to join a guild. Only people get them, and they carry no answers."""
+"""Gateway events for join requests. They omit the answers, and bots do not receive them."""
 
 from typing import Any
 
@@ -10,7 +10,7 @@ from hearth.core.wire_names import wire_name
 @event("GUILD_JOIN_REQUEST_CREATE", intent=USERS_ONLY_INTENT, needs=P.KICK_MEMBERS)
 @wire_name("JoinRequestCreate")
 class JoinRequestCreate(Event):
-    """A person asks to join the guild."""
+    """A user asks to join the guild."""
 
     guild_id: int
     request_id: int
@@ -22,7 +22,7 @@ class JoinRequestCreate(Event):
 @event("GUILD_JOIN_REQUEST_DELETE", intent=USERS_ONLY_INTENT, needs=P.KICK_MEMBERS)
 @wire_name("JoinRequestDelete")
 class JoinRequestDelete(JoinRequestCreate):
-    """A request to join waits no longer: it was decided or withdrawn."""
+    """A pending join request was decided or withdrawn."""
 
 
 @event("GUILD_JOIN_REQUEST_UPDATE", intent=USERS_ONLY_INTENT, to="user")

@@ -1,4 +1,4 @@
-"""Requests and replies of the form with rules and questions, and of requests to join."""
+"""Request and response models for membership screening and join requests."""
 
 from collections.abc import Iterable
 from typing import Annotated, Literal
@@ -17,7 +17,7 @@ FieldLabel = Annotated[str, Meta(min_length=1, max_length=300)]
 FieldDescription = Annotated[str, Meta(max_length=300)]
 
 MAX_ANSWER_LENGTHS = {"TEXT_INPUT": 150, "PARAGRAPH": 1000}
-"""Maximum characters of an answer, by the type of its field."""
+"""Maximum characters per answer, by the type of its field."""
 
 
 class FieldForm(Struct, kw_only=True):
@@ -46,14 +46,14 @@ class FieldForm(Struct, kw_only=True):
 
 
 class VerificationPatch(Form, kw_only=True):
-    """Body of update_member_verification."""
+    """Request body for update_member_verification."""
 
     enabled: bool | None = None
     description: FieldDescription | UnsetType | None = UNSET
     form_fields: Annotated[list[FieldForm], Meta(max_length=6)] | None = None
 
     def problems(self) -> Iterable[FormProblem]:
-        """Yield an error for rules without a rule, and for a choice without alternatives."""
+        """Yield an error for an empty rule list, or for fewer than two choices."""
         for index, field in enumerate(self.form_fields or ()):
             if field.field_type == "TERMS" and not field.values:
                 yield ("form_fields", index, "values"), "BASE_TYPE_REQUIRED", "Write a rule."
@@ -63,7 +63,7 @@ class VerificationPatch(Form, kw_only=True):
 
 
 class FieldObject(Struct, gc=False, kw_only=True):
-    """The rules or one question in replies, with the answer in a join request."""
+    """The rules or one question in responses, with the answer in a join request."""
 
     field_type: str
     label: str
@@ -101,14 +101,16 @@ class MemberVerificationObject(Struct, gc=False, kw_only=True):
 
 @wire_name("Answer")
 class FieldAnswerForm(Struct, kw_only=True):
-    """The answer to one field: true for rules, a text, or the index of a choice."""
+    """The answer to one field: true for rules, a string, or the index of a choice."""
 
     response: bool | int | Annotated[str, Meta(max_length=1000)] | None = None
 
 
 @wire_name("Application")
 class JoinRequestForm(Struct, kw_only=True):
-    """Body of submit_join_request: an answer for each field of the form in this `version`."""
+    """Request body for submit_join_request: an answer for each field of the form in this
+    `version`.
+    """
 
     version: Annotated[str, Meta(max_length=40)] | None = None
     form_fields: Annotated[list[FieldAnswerForm], Meta(max_length=6)]
@@ -133,7 +135,7 @@ class JoinRequestObject(Struct, gc=False, kw_only=True):
 def join_request_object(
     request: JoinRequest, user: User, reviewer: User | None = None
 ) -> JoinRequestObject:
-    """Return a join request for a reply."""
+    """Serialize a join request."""
     reviewed_ms = request.reviewed_at_ms
     return JoinRequestObject(
         id=str(request.id),
@@ -150,7 +152,7 @@ def join_request_object(
 
 
 class JoinRequestsQuery(Struct, kw_only=True):
-    """Query of get_guild_join_requests."""
+    """Query parameters for get_guild_join_requests."""
 
     status: Literal["STARTED", "SUBMITTED", "REJECTED", "APPROVED"] = "SUBMITTED"
     limit: Annotated[int, Meta(ge=1, le=100)] = 100
@@ -167,7 +169,7 @@ class JoinRequestsObject(Struct, gc=False, kw_only=True):
 
 @wire_name("Verdict")
 class JoinDecisionForm(Struct, kw_only=True):
-    """Body of action_guild_join_request."""
+    """Request body for action_guild_join_request."""
 
     action: Literal["APPROVED", "REJECTED"]
     rejection_reason: Annotated[str, Meta(max_length=160)] | None = None

@@ -1,4 +1,4 @@
-"""The stored forms of everything that a guild shows to newcomers and asks of them."""
+"""Stored models for welcome screens, onboarding, screening and special invites."""
 
 from typing import Literal
 
@@ -16,11 +16,11 @@ MANUAL_APPROVAL_FEATURE = "MEMBER_VERIFICATION_MANUAL_APPROVAL"
 ONBOARDING_FEATURE = "GUILD_ONBOARDING"
 WELCOME_SCREEN_FEATURE = "WELCOME_SCREEN_ENABLED"
 GUIDE_FEATURE = "GUILD_SERVER_GUIDE"
-"""The features of a guild that tell clients, and the path of joining, which parts are on."""
+"""Guild features that enable each part of the welcome flow."""
 
 
 class RecommendedChannel(Struct, frozen=True, gc=False, kw_only=True):
-    """A channel that the welcome screen or the guide recommends. `talk` asks to write there."""
+    """A channel on the welcome screen or in the guide. `talk` prompts the member to post there."""
 
     channel_id: int
     title: str = ""
@@ -56,7 +56,7 @@ class PromptOption(Struct, frozen=True, gc=False, kw_only=True):
 
 
 class OnboardingPrompt(Struct, frozen=True, gc=False, kw_only=True):
-    """A question of the onboarding. Without `in_onboarding`, members find it later only."""
+    """An onboarding question. Unless `in_onboarding` is set, it is offered only after joining."""
 
     id: int
     title: str
@@ -69,10 +69,10 @@ class OnboardingPrompt(Struct, frozen=True, gc=False, kw_only=True):
 
 @wire_name("Welcome")
 class WelcomeSettings(Struct, frozen=True, gc=False, kw_only=True):
-    """A guild's welcome screen, rules and questions, onboarding and guide.
+    """A guild's welcome screen, screening form, onboarding and guide.
 
-    Channels, roles and emojis that it names may be gone since. Features of the guild turn the
-    welcome screen and the form on.
+    Referenced channels, roles and emojis may have been deleted. Guild features enable the welcome
+    screen and the form.
     """
 
     guild_id: int
@@ -108,7 +108,7 @@ class OnboardingAnswers(Struct, frozen=True, gc=False, kw_only=True):
 
 @wire_name("JoinRequest")
 class JoinRequest(Struct, frozen=True, gc=False, kw_only=True):
-    """A person's request to join a guild. `role_ids` are those that the invite gives."""
+    """A user's request to join a guild. `role_ids` are those that the invite gives."""
 
     id: int
     guild_id: int
@@ -125,7 +125,7 @@ class JoinRequest(Struct, frozen=True, gc=False, kw_only=True):
 
 @wire_name("VanityAddress")
 class VanityUrl(Struct, frozen=True, gc=False, kw_only=True):
-    """A guild's invite with a code of its own choice. The guild repeats the code."""
+    """A guild's custom invite code, which is also stored on the guild."""
 
     guild_id: int
     code: str

@@ -1,4 +1,4 @@
-"""Requests and replies of the onboarding (Discord reference, "Guild onboarding object")."""
+"""Request and response models for the onboarding (Discord reference, "Guild onboarding object")."""
 
 from collections.abc import Container
 from typing import Annotated, Literal
@@ -46,7 +46,7 @@ class PromptForm(Struct, kw_only=True):
 
 
 class OnboardingPut(Struct, kw_only=True):
-    """Body of put_guilds_onboarding. Missing parts stay as they are."""
+    """Request body for put_guilds_onboarding. Omitted fields are unchanged."""
 
     prompts: Annotated[list[PromptForm], Meta(max_length=15)] | None = None
     enabled: bool | None = None
@@ -55,7 +55,7 @@ class OnboardingPut(Struct, kw_only=True):
 
 
 class OptionObject(Struct, gc=False, kw_only=True):
-    """An answer in replies."""
+    """An answer in responses."""
 
     id: str
     title: str
@@ -66,7 +66,7 @@ class OptionObject(Struct, gc=False, kw_only=True):
 
 
 class PromptObject(Struct, gc=False, kw_only=True):
-    """A question in replies."""
+    """A question in responses."""
 
     id: str
     title: str
@@ -78,7 +78,7 @@ class PromptObject(Struct, gc=False, kw_only=True):
 
 
 class OnboardingObject(Struct, gc=False, kw_only=True):
-    """A guild's onboarding in replies."""
+    """A guild's onboarding in responses."""
 
     guild_id: str
     prompts: list[PromptObject]
@@ -88,7 +88,7 @@ class OnboardingObject(Struct, gc=False, kw_only=True):
 
 
 class AnswersPut(Struct, kw_only=True):
-    """Body of put_onboarding_responses: the IDs of all chosen answers."""
+    """Request body for put_onboarding_responses: the IDs of all chosen answers."""
 
     onboarding_responses: Annotated[list[Snowflake], Meta(max_length=750)]
 

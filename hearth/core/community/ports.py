@@ -1,4 +1,4 @@
-"""Reads of scheduled events, templates and listed guilds: a part of the `MetadataStore` port."""
+"""Queries for community features, as part of `MetadataStore`."""
 
 from typing import Protocol
 
@@ -15,10 +15,10 @@ from hearth.core.guilds.models import Guild
 
 
 class CommunityStore(Protocol):
-    """Scheduled events with their attendees, templates, and the guilds that want to be found."""
+    """Scheduled events, attendees, templates and discoverable guilds."""
 
     async def scheduled_event(self, event_id: int) -> ScheduledEvent | None:
-        """Return an event, also a completed or cancelled one."""
+        """Return an event, including a completed or canceled one."""
         ...
 
     async def due_events(self, wall_ms: int) -> list[ScheduledEvent]:
@@ -34,14 +34,14 @@ class CommunityStore(Protocol):
         before: int | None = None,
         after: int | None = None,
     ) -> list[Attendance]:
-        """Return who attends an occurrence, or the series for 0, in order of their IDs.
+        """Return who attends an occurrence, or the series for 0, ordered by ID.
 
         With `before`, these are the last ones before this user.
         """
         ...
 
     async def attendee_count(self, event_id: int, occurrence_id: int) -> int:
-        """Return the number of people who attend an occurrence, or the series for 0."""
+        """Return the number of users who attend an occurrence, or the series for 0."""
         ...
 
     async def attendee_counts(self, guild_id: int) -> dict[int, int]:
@@ -49,11 +49,11 @@ class CommunityStore(Protocol):
         ...
 
     async def member_attendances(self, guild_id: int, user_id: int) -> list[Attendance]:
-        """Return a member's answers to the events of a guild."""
+        """Return a member's RSVPs in a guild."""
         ...
 
     async def occurrence_attendances(self, event_id: int) -> list[Attendance]:
-        """Return the answers to single occurrences of a series."""
+        """Return the RSVPs to individual occurrences of a series."""
         ...
 
     async def template(self, code: str) -> Template | None:
@@ -61,11 +61,11 @@ class CommunityStore(Protocol):
         ...
 
     async def guild_template(self, guild_id: int) -> Template | None:
-        """Return the template of a guild."""
+        """Return a guild's template."""
         ...
 
     async def listed_guilds(self) -> list[Guild]:
-        """Return the guilds with the feature DISCOVERABLE, in order of their IDs."""
+        """Return the guilds with the DISCOVERABLE feature, ordered by ID."""
         ...
 
     async def member_count(self, guild_id: int) -> int:
@@ -74,7 +74,7 @@ class CommunityStore(Protocol):
 
 
 class WelcomeStore(Protocol):
-    """Welcome settings, join requests, vanity addresses and the targets of invites."""
+    """Welcome settings, join requests, vanity URLs and the targets of invites."""
 
     async def welcome_settings(self, guild_id: int) -> WelcomeSettings | None:
         """Return a guild's welcome settings, if it ever saved any."""
@@ -93,7 +93,7 @@ class WelcomeStore(Protocol):
         ...
 
     async def user_join_requests(self, user_id: int) -> list[JoinRequest]:
-        """Return all join requests of a user, the oldest first."""
+        """Return all join requests of a user, oldest first."""
         ...
 
     async def join_requests(
@@ -111,7 +111,7 @@ class WelcomeStore(Protocol):
         ...
 
     async def vanity_url(self, code: str) -> VanityUrl | None:
-        """Return the vanity address with exactly this code.
+        """Return the vanity URL with exactly this code.
 
         Saving a code twice is a `ConflictError`.
         """

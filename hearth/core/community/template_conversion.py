@@ -1,4 +1,4 @@
-"""Turns a guild into the content of a template, and this content into the form of a new guild."""
+"""Converts guilds to templates, and templates to guild creation requests."""
 
 from collections.abc import Callable, Mapping
 from typing import Any
@@ -33,12 +33,12 @@ _FALLBACK_CHANNEL_TYPES: Mapping[int, int] = {
     ChannelType.GUILD_STAGE_VOICE: ChannelType.GUILD_VOICE,
     ChannelType.GUILD_MEDIA: ChannelType.GUILD_FORUM,
 }
-"""The types that libraries get for channels that Discord's templates cannot have."""
+"""Substitutes for the channel types that Discord's templates do not support."""
 
 
 def serialize_guild(snapshot: Snapshot, is_visible: Callable[[Channel], bool]) -> TemplateGuild:
-    """Return a guild without its people, bots, images, and the channels that `is_visible`
-    refuses.
+    """Return a guild without its users, bots, images, and the channels that `is_visible`
+    rejects.
     """
     guild = snapshot.required_guild
     roles = [item for item in snapshot.roles.values() if not item.managed]

@@ -68,11 +68,11 @@ class TemplateChannel(Struct, gc=False, kw_only=True):
     template: str = ""
     theme_color: None = None
     exact_type: int | UnsetType = UNSET
-    """The type in a new guild, such as stage, if it is not `type`. Discord lacks this field."""
+    """The type in a new guild, such as stage, if it is not `type`. A Hearth extension."""
     link_previews: bool | UnsetType = UNSET
-    """False if links get no previews. Discord lacks this field."""
+    """False if links get no previews. A Hearth extension."""
     flags: int | UnsetType = UNSET
-    """The flags of a forum that has some. Discord lacks this field."""
+    """The flags of a forum that has some. A Hearth extension."""
 
 
 class TemplateGuild(Struct, gc=False, kw_only=True):
@@ -97,7 +97,7 @@ class TemplateGuild(Struct, gc=False, kw_only=True):
 
 @wire_name("Template")
 class Template(Struct, frozen=True, gc=False, kw_only=True):
-    """The template of a guild. Everybody who knows its `code` can read and use it."""
+    """The template of a guild. Everyone who knows its `code` can read and use it."""
 
     code: str
     guild_id: int
@@ -113,7 +113,7 @@ class Template(Struct, frozen=True, gc=False, kw_only=True):
 
 
 class TemplateObject(Struct, gc=False, kw_only=True):
-    """A template in replies. `is_dirty` tells managers whether the guild has changed since."""
+    """A template in responses. `is_dirty` tells managers whether the guild has changed since."""
 
     code: str
     name: str
@@ -133,21 +133,21 @@ Description = Annotated[str, Meta(max_length=120)]
 
 
 class TemplateCreate(Struct, kw_only=True):
-    """Body of create_guild_template."""
+    """Request body for create_guild_template."""
 
     name: Name
     description: Description | None = None
 
 
 class TemplatePatch(Struct, kw_only=True):
-    """Body of update_guild_template."""
+    """Request body for update_guild_template."""
 
     name: Name | UnsetType = UNSET
     description: Description | UnsetType | None = UNSET
 
 
 class TemplateUse(Struct, kw_only=True):
-    """Body of create_guild_from_template."""
+    """Request body for create_guild_from_template."""
 
     name: GuildName
     icon: str | None = None

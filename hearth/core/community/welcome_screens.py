@@ -1,4 +1,4 @@
-"""Requests and replies of the welcome screen and of the guide for new members."""
+"""Request and response models for the welcome screen and the new member guide."""
 
 from collections.abc import Container
 from typing import Annotated, Literal
@@ -44,7 +44,7 @@ class WelcomeChannelForm(Struct, kw_only=True):
 
 
 class WelcomeScreenPatch(Struct, kw_only=True):
-    """Body of update_guild_welcome_screen."""
+    """Request body for update_guild_welcome_screen."""
 
     description: Annotated[str, Meta(max_length=140)] | UnsetType | None = UNSET
     welcome_channels: Annotated[list[WelcomeChannelForm], Meta(max_length=5)] | UnsetType | None = (
@@ -54,7 +54,7 @@ class WelcomeScreenPatch(Struct, kw_only=True):
 
 
 class WelcomeChannelObject(Struct, gc=False, kw_only=True):
-    """A channel of the welcome screen in replies."""
+    """A channel of the welcome screen in responses."""
 
     channel_id: str
     description: str
@@ -63,7 +63,7 @@ class WelcomeChannelObject(Struct, gc=False, kw_only=True):
 
 
 class WelcomeScreenObject(Struct, gc=False, kw_only=True):
-    """A welcome screen in replies."""
+    """A welcome screen in responses."""
 
     description: str | None
     welcome_channels: list[WelcomeChannelObject]
@@ -114,7 +114,7 @@ class GreetingForm(Struct, kw_only=True):
 
 
 class GuidePut(Struct, kw_only=True):
-    """Body of put_guild_new_member_welcome. Missing parts stay as they are."""
+    """Request body for put_guild_new_member_welcome. Omitted fields are unchanged."""
 
     enabled: bool | None = None
     welcome_message: GreetingForm | None = None
@@ -123,7 +123,7 @@ class GuidePut(Struct, kw_only=True):
 
 
 class GuideEntryObject(Struct, gc=False, kw_only=True):
-    """A first step or a resource in replies. Only first steps have `action_type`."""
+    """A first step or a resource in responses. Only first steps have `action_type`."""
 
     channel_id: str
     title: str
@@ -133,14 +133,14 @@ class GuideEntryObject(Struct, gc=False, kw_only=True):
 
 
 class GreetingObject(Struct, gc=False, kw_only=True):
-    """The guide's greeting in replies."""
+    """The guide's greeting in responses."""
 
     author_ids: list[str]
     message: str
 
 
 class GuideObject(Struct, gc=False, kw_only=True):
-    """The guide for new members in replies."""
+    """The guide for new members in responses."""
 
     guild_id: str
     enabled: bool

@@ -16,14 +16,14 @@ class WidgetSettingsObject(Struct, gc=False, kw_only=True):
 
 
 class WidgetPatch(Struct, kw_only=True):
-    """Body of update_guild_widget_settings."""
+    """Request body for update_guild_widget_settings."""
 
     enabled: bool | None = None
     channel_id: Snowflake | UnsetType | None = UNSET
 
 
 class WidgetQuery(Struct, kw_only=True):
-    """Query of get_guild_widget_png."""
+    """Query parameters for get_guild_widget_png."""
 
     style: BannerStyle = "shield"
 
@@ -37,7 +37,7 @@ class WidgetChannelObject(Struct, gc=False, kw_only=True):
 
 
 class WidgetMemberObject(Struct, gc=False, kw_only=True):
-    """A member who is online. `id` is the place in the list."""
+    """An online member. `id` is the index in the list."""
 
     id: str
     username: str

@@ -99,7 +99,7 @@ USER_TARGET_ACTIONS = frozenset(
         AuditAction.MESSAGE_UNPIN,
     }
 )
-"""Actions whose target is a user: of a message, its author."""
+"""Actions that target a user. Message actions target the author."""
 
 
 @wire_name("AuditEntry")
@@ -129,7 +129,7 @@ class AuditEntry(Struct, frozen=True, gc=False, kw_only=True):
 
 
 class AuditEntryObject(Struct, gc=False, kw_only=True):
-    """An audit log entry in replies and events. Only events have `guild_id`."""
+    """An audit log entry in responses and events. Only events have `guild_id`."""
 
     id: str
     action_type: int
@@ -142,7 +142,7 @@ class AuditEntryObject(Struct, gc=False, kw_only=True):
 
 
 def audit_entry_object(entry: AuditEntry, *, in_event: bool = False) -> AuditEntryObject:
-    """Return an audit log entry for a reply or an event."""
+    """Serialize an audit log entry."""
     return AuditEntryObject(
         id=str(entry.id),
         action_type=entry.action_type,
@@ -169,7 +169,7 @@ class AuditLogObject(Struct, gc=False, kw_only=True):
 
 
 class AuditLogQuery(Struct, kw_only=True):
-    """Query of list_guild_audit_log_entries."""
+    """Query parameters for list_guild_audit_log_entries."""
 
     user_id: Snowflake | None = None
     target_id: Snowflake | None = None

@@ -33,7 +33,7 @@ _HIDDEN_FROM_TARGET = frozenset({"flagged", "note_id"})
 
 
 def decode_changes(entry: AuditEntry) -> dict[str, dict[str, Any]]:
-    """Return the changes of an entry by key."""
+    """Return an entry's changes by key."""
     return {change["key"]: change for change in msgspec.json.decode(entry.changes or b"[]")}
 
 
@@ -111,6 +111,6 @@ def _can_read_in_channel(
         return False
     if entry.action_type in _MESSAGE_ACTIONS:
         return has_message_access(snapshot, member, channel, bits)
-    if entry.action_type in _THREAD_ACTIONS:  # The titles of archived threads are history.
+    if entry.action_type in _THREAD_ACTIONS:  # Archived thread titles count as message history.
         return bool(bits & P.READ_MESSAGE_HISTORY)
     return bool(bits & P.VIEW_CHANNEL)

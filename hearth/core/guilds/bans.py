@@ -13,10 +13,11 @@ DAY_S = 24 * 3600
 
 @wire_name("Ban")
 class Ban(Struct, frozen=True, gc=False, kw_only=True):
-    """A user who cannot join a guild.
+    """A guild ban.
 
-    Bans from before appeals existed have the `id` 0. The user reads the reason only with
-    `reason_shown`, which is for people's bans: the client tells them so. Bots are not told.
+    Bans that predate appeals have `id` 0. The banned user sees the reason only if `reason_shown` is
+    set. That applies to bans by human moderators, because the client warns them; bots get no
+    warning.
     """
 
     guild_id: int
@@ -41,14 +42,14 @@ class BanSweep(Struct, frozen=True, gc=False, kw_only=True):
 
 
 class BanObject(Struct, gc=False, kw_only=True):
-    """A ban in replies."""
+    """A ban in responses."""
 
     user: UserObject
     reason: str | None
 
 
 def ban_object(ban: Ban, user: User) -> BanObject:
-    """Return a ban for a reply."""
+    """Serialize a ban."""
     return BanObject(user=user_json(user), reason=ban.reason)
 
 
@@ -56,7 +57,7 @@ DeleteSeconds = Annotated[int, Meta(ge=0, le=7 * DAY_S)]
 
 
 class BanPut(Struct, kw_only=True):
-    """Body of ban_user_from_guild. The seconds take precedence over the days."""
+    """Request body for ban_user_from_guild. The seconds take precedence over the days."""
 
     delete_message_seconds: DeleteSeconds | None = None
     delete_message_days: Annotated[int, Meta(ge=0, le=7)] | None = None
@@ -70,7 +71,7 @@ class BanPut(Struct, kw_only=True):
 
 
 class BulkBan(Struct, kw_only=True):
-    """Body of bulk_ban_users_from_guild."""
+    """Request body for bulk_ban_users_from_guild."""
 
     user_ids: Annotated[list[Snowflake], Meta(max_length=200)]
     delete_message_seconds: DeleteSeconds | None = None
@@ -84,7 +85,7 @@ class BulkBanObject(Struct, gc=False, kw_only=True):
 
 
 class BansQuery(Struct, kw_only=True):
-    """Query of list_guild_bans. `before` takes precedence over `after`."""
+    """Query parameters for list_guild_bans. `before` takes precedence over `after`."""
 
     limit: Annotated[int, Meta(ge=1, le=1000)] = 1000
     before: Snowflake | None = None

@@ -61,10 +61,10 @@ FORUM_TYPES = frozenset({ChannelType.GUILD_FORUM, ChannelType.GUILD_MEDIA})
 
 
 MAX_GUILD_CHANNELS, MAX_CHANNELS_PER_CATEGORY = 500, 50
-"""Maximum channels of a guild, without threads, and of a category."""
+"""Threads do not count toward the guild limit."""
 
 MAX_CHANNEL_OVERWRITES = 1000
-"""Maximum permission overwrites of a channel."""
+"""Maximum permission overwrites per channel."""
 
 
 class OverwriteType(IntEnum):
@@ -85,11 +85,11 @@ class Overwrite(Struct, frozen=True, gc=False):
 
 @wire_name("Channel")
 class Channel(Struct, frozen=True, gc=False, kw_only=True):
-    """A channel or thread. A private channel has no guild (`hearth.core.messages.dms.models`).
+    """A channel or thread. A DM has no guild (`hearth.core.messages.dms.models`).
 
-    `parent_id` is the category, or the channel of a thread. `pair` identifies the two people of a
+    `parent_id` is the category, or the channel of a thread. `pair` identifies the two users of a
     DM. `icon` is the hash of the image of a group DM (`hearth.core.messages.files.assets`).
-    `link_previews` tells whether links in its messages get previews.
+    `link_previews` indicates whether links in its messages get previews.
     """
 
     id: int
@@ -114,7 +114,7 @@ class Channel(Struct, frozen=True, gc=False, kw_only=True):
     icon: str | None = None
     link_previews: bool = True
     nicks: tuple[tuple[int, str], ...] = ()
-    """The names that a bot gave to the people of its group DM, by user ID."""
+    """The names that a bot gave to the users of its group DM, by user ID."""
     available_tags: tuple[ForumTag, ...] = ()
     default_reaction_id: int | None = None
     default_reaction_name: str | None = None
@@ -128,9 +128,9 @@ class Channel(Struct, frozen=True, gc=False, kw_only=True):
     archive_changed_ms: int | None = None
     """The last time at which a thread was created, archived, unarchived or got a new duration."""
     created_at_ms: int | None = None
-    """A thread from a message is younger than its ID."""
+    """Stored because a thread started from a message reuses that message's older ID."""
     name_words: str | None = None
-    """The name of a thread as `threads.searchable` returns it."""
+    """A thread's name, normalized by `searchable_name`."""
     applied_tags: tuple[int, ...] = ()
 
     @property
@@ -140,7 +140,7 @@ class Channel(Struct, frozen=True, gc=False, kw_only=True):
 
 
 class OverwriteObject(Struct, gc=False, kw_only=True):
-    """A permission overwrite in replies and events."""
+    """A permission overwrite in responses and events."""
 
     id: str
     type: int
@@ -149,7 +149,7 @@ class OverwriteObject(Struct, gc=False, kw_only=True):
 
 
 def overwrite_object(overwrite: Overwrite) -> OverwriteObject:
-    """Return a permission overwrite for a reply."""
+    """Serialize a permission overwrite."""
     return OverwriteObject(
         id=str(overwrite.id),
         type=overwrite.type,
@@ -159,7 +159,7 @@ def overwrite_object(overwrite: Overwrite) -> OverwriteObject:
 
 
 class ChannelObject(Struct, gc=False, kw_only=True):
-    """A guild channel in replies and events, without fields that its type lacks."""
+    """A guild channel in responses and events, without fields that its type lacks."""
 
     id: str
     type: int
@@ -202,11 +202,7 @@ def channel_object(
     *,
     in_event: bool = False,
 ) -> ChannelObject:
-    """Return a guild channel for a reply or an event.
-
-    The caller gives the ID of the newest message and the time of the newest pin. Events
-    (`in_event`) also have the ID of the member list.
-    """
+    """Serialize a guild channel. `in_event` adds the member list ID."""
     rendered = ChannelObject(
         id=str(channel.id),
         type=channel.type,
@@ -251,7 +247,7 @@ def channel_object(
 
 
 class OverwritePut(Struct, kw_only=True):
-    """Body of set_channel_permission_overwrite."""
+    """Request body for set_channel_permission_overwrite."""
 
     type: Literal[0, 1] | None = None
     allow: Bits | None = None
@@ -305,13 +301,12 @@ class ChannelFields(Form, kw_only=True):
     default_forum_layout: Literal[0, 1, 2] | UnsetType | None = UNSET
     default_tag_setting: TagSetting | UnsetType | None = UNSET
     link_previews: bool | UnsetType | None = UNSET
-    """Not a field of Discord's."""
+    """A Hearth extension."""
 
     def values(self) -> dict[str, Any]:
         """Return the requested fields of `Channel`.
 
-        A null asks for the value of a new channel. For the type and the position, a null changes
-        nothing.
+        Null resets a field to its default, and is ignored for the type and position.
         """
         values: dict[str, Any] = {}
         for name in ("type", "position"):
@@ -351,7 +346,7 @@ _NULLABLE = (
 
 
 def normalize_channel_name(kind: int, name: str) -> str:
-    """Return a new name in the form for channels of a type."""
+    """Normalize a name for a channel type."""
     return text_channel_name(name) if kind in _TEXT_TYPES else name
 
 
@@ -363,7 +358,7 @@ def topic_problems(kind: int, topic: str | UnsetType | None) -> Iterable[FormPro
 
 @wire_name("ChannelCreate")
 class ChannelCreateForm(ChannelFields, kw_only=True):
-    """Body of create_guild_channel."""
+    """Request body for create_guild_channel."""
 
     name: ChannelName
 
@@ -388,7 +383,7 @@ EMPTY_NAME_PROBLEM: FormProblem = (
 
 
 class ChannelPatch(ChannelFields, kw_only=True):
-    """Body of update_channel.
+    """Request body for update_channel.
 
     `owner` and `icon` are for group DMs, and the last five fields for threads. Only a group DM can
     have an empty name.

@@ -1,7 +1,7 @@
-"""Names that people see: of guilds, channels, roles and members.
+"""Validation of guild, channel, role and member names.
 
-A request field that holds such a name has the type `Annotated[str, limits(least, most)]`. The
-decoder of requests (`core.wire`) then cleans the name and refuses it if it is invalid.
+Annotate a request field with `name_limits(min, max)`. The request decoder then cleans the name and
+rejects it if it is invalid.
 """
 
 import re
@@ -22,7 +22,7 @@ _DASHES = re.compile(r"[-\s]*\s[-\s]*")
 
 
 def name_limits(min_length: int, max_length: int) -> Meta:
-    """Return the limits of a name's length, which count after the name was cleaned."""
+    """Return a length constraint that applies after cleaning."""
     return Meta(
         extra={"display_name": (min_length, max_length)},
         extra_json_schema={"minLength": min_length, "maxLength": max_length},
@@ -30,15 +30,12 @@ def name_limits(min_length: int, max_length: int) -> Meta:
 
 
 def clean_name(name: str) -> str:
-    """Return a name without outer white space, and with one space for each run of white space."""
+    """Trim a name and collapse its whitespace."""
     return " ".join(name.split())
 
 
 def name_problem(name: str, min_length: int, max_length: int) -> tuple[str, str] | None:
-    """Return the error code and the text for an invalid name, or None for a valid one.
-
-    `name` was cleaned before.
-    """
+    """Return the error code and message for a cleaned name, or None if it is valid."""
     if not min_length <= len(name) <= max_length:
         if min_length:
             return (

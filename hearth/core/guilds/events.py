@@ -1,4 +1,4 @@
-"""Events of guilds: settings, channels, roles, members, emojis, stickers, bans and invites."""
+"""Gateway events for guilds, channels, roles, members, expressions, bans and invites."""
 
 from typing import Any, Literal
 
@@ -37,7 +37,7 @@ class GuildUpdate(Event):
 
 
 RemovalReason = Literal["kicked", "banned", "deleted"]
-"""Why a guild disappeared for a person who did not leave. The audit log has the full reason."""
+"""Why a guild disappeared for a user who did not leave. The audit log has the full reason."""
 
 
 @event("GUILD_DELETE", intent=Intent.GUILDS, to="user")
@@ -47,7 +47,7 @@ class GuildDelete(Event):
 
     guild_id: int
     removal: RemovalReason | None = None
-    """Discord lacks this field. Bots do not get it."""
+    """A Hearth extension. Bots do not get it."""
     away: bool = False
     """Whether the user stays a member, and the guild is only unavailable to them."""
 

@@ -37,7 +37,7 @@ _DEFAULTS: dict[str, Any] = {
     "system_channel_flags": 0,
     "premium_progress_bar_enabled": False,
 }
-"""Values of a new guild. A null in a request asks for them."""
+"""Null in a request resets a field to its default."""
 
 _NULLABLE = (
     "description",
@@ -50,7 +50,7 @@ _NULLABLE = (
 
 
 class GuildPatch(Form, kw_only=True):
-    """Body of update_guild. `region` is accepted for old clients and has no effect."""
+    """Request body for update_guild. `region` is accepted for old clients and has no effect."""
 
     name: GuildName | UnsetType = UNSET
     description: Annotated[str, Meta(max_length=300)] | UnsetType | None = UNSET
@@ -107,7 +107,7 @@ class InitialRoleForm(RoleCreate, kw_only=True):
 
 
 class GuildCreate(Form, kw_only=True):
-    """Body of create_my_guild (discord-userdoccers, "Create guild")."""
+    """Request body for create_my_guild (discord-userdoccers, "Create guild")."""
 
     name: GuildName
     description: Annotated[str, Meta(max_length=300)] | None = None
@@ -131,7 +131,7 @@ class GuildCreate(Form, kw_only=True):
         return {name: value for name, value in found.items() if value is not None}
 
     def problems(self) -> Iterable[FormProblem]:
-        """Yield the errors of the channels and roles."""
+        """Yield validation errors for the channels and roles."""
         for name, forms in (("channels", self.channels), ("roles", self.roles)):
             for index, form in enumerate(forms or ()):
                 for path, code, text in form.problems():
@@ -149,13 +149,13 @@ class RolePosition(Struct, kw_only=True):
 
 
 class RoleMove(Struct, kw_only=True):
-    """Body of move_guild_role: the role whose place the moved role takes."""
+    """Request body for move_guild_role. The role takes the position of `target_id`."""
 
     target_id: Snowflake
 
 
 class ChannelPosition(Struct, kw_only=True):
-    """The new place of a channel, and whether it copies the overwrites of its category."""
+    """A channel's new position, and whether to sync its overwrites with its category."""
 
     id: Snowflake | None = None
     position: Position | UnsetType | None = UNSET

@@ -1,4 +1,4 @@
-"""Reads the user IDs of a targeted invite from a CSV file, as people and spreadsheets save it."""
+"""Parses a targeted invite's user IDs from a handwritten or spreadsheet CSV file."""
 
 import codecs
 import csv
@@ -21,16 +21,16 @@ _WIDTH_VARIANTS = "\xa0\u202f\u3000" + "".join(map(chr, range(0xFF01, 0xFF5F)))
 """Spaces, and the full-width ASCII of East Asian keyboards."""
 
 _MAX_QUOTED_LENGTH = 40
-"""Maximum characters of a wrong value in its error."""
+"""How much of an invalid value an error message quotes."""
 
 MAX_USERS = 10_000
-"""Maximum users of one invite."""
+"""Maximum users per invite."""
 
 MAX_LINES = 11_000
 """Maximum lines that are not empty: the users of one invite, with room for titles and repeats."""
 
 MAX_CELLS = 150_000
-"""Maximum cells of a file, including empty ones."""
+"""Maximum cells per file, including empty ones."""
 
 TEXT_FORMAT_HINT = "Format the column as text before you enter the IDs."
 _TOO_MANY = f"An invite can have {MAX_USERS:,} users. Create several invites."
@@ -40,7 +40,7 @@ Row = tuple[int, list[str]]
 
 
 class InvalidTargetListError(ValueError):
-    """The file is no list of user IDs. The text says where, and what to do."""
+    """The file is not a list of user IDs. The message says where, and how to fix it."""
 
 
 def read_user_ids(data: bytes) -> dict[int, int]:
@@ -113,7 +113,7 @@ def _check_size(text: str) -> None:
 def _parse_rows(text: str) -> list[Row]:
     """Return the lines that are neither empty nor comments."""
     lines = [f"{line}\n" for line in re.split("\r\n?|\n", text)]
-    # The decimal comma of a rounded ID separates no columns.
+    # The decimal comma in a rounded ID is not a delimiter.
     bare = [_DECIMALS.sub("", line) for line in lines]
     delimiter = max(";\t|,", key=lambda candidate: sum(candidate in line for line in bare))
     reader = csv.reader(lines, delimiter=delimiter, skipinitialspace=True)
@@ -142,7 +142,7 @@ def _find_id_column(rows: list[Row]) -> tuple[int, int]:
         )
     column = next(iter(numbers), 0)
     first = next((i for i, (_, cells) in enumerate(rows) if any(map(_is_number, cells))), len(rows))
-    # A line with a long number is a mistyped ID and no title.
+    # A line with a long number is a mistyped ID, not a title.
     typos = (
         i for i, (_, cells) in enumerate(rows[:first]) if re.search("[0-9]{9}", "".join(cells))
     )

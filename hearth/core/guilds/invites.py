@@ -23,8 +23,8 @@ STREAM_TARGET = 1
 class Invite(Struct, frozen=True, gc=False, kw_only=True):
     """An invite to a guild. A `max_age_s` or `max_uses` of 0 means no limit.
 
-    People who join by a `temporary` invite leave with the end of their last session, unless they
-    get a role.
+    Users who join by a `temporary` invite leave with the end of their last session, unless they get
+    a role.
     """
 
     code: str
@@ -55,7 +55,7 @@ class Invite(Struct, frozen=True, gc=False, kw_only=True):
 
 
 class InviteGuildObject(Struct, gc=False, kw_only=True):
-    """The guild of an invite, as people outside of the guild see it."""
+    """The guild of an invite, as users outside the guild see it."""
 
     id: str
     name: str
@@ -92,14 +92,14 @@ class InviteRoleObject(Struct, gc=False, kw_only=True):
 
 
 def invite_role_object(role: Role) -> InviteRoleObject:
-    """Return a role as people outside of the guild see it."""
+    """Return a role as users outside the guild see it."""
     rendered = role_object(role)
     names = InviteRoleObject.__struct_fields__
     return InviteRoleObject(**{name: getattr(rendered, name) for name in names})
 
 
 class InviteObject(Struct, gc=False, kw_only=True):
-    """An invite in replies. Only people who manage invites see the number of uses."""
+    """An invite in responses. Only users who manage invites see the number of uses."""
 
     code: str
     guild: InviteGuildObject
@@ -118,17 +118,17 @@ class InviteObject(Struct, gc=False, kw_only=True):
     created_at: str | UnsetType = UNSET
     guild_scheduled_event: ScheduledEventObject | UnsetType = UNSET
     paused: bool | UnsetType = UNSET
-    """True while the inviter is sanctioned. Discord lacks this field."""
+    """True while the inviter is sanctioned. A Hearth extension."""
     new_member: bool | UnsetType = UNSET
     show_verification_form: bool | UnsetType = UNSET
-    """Whether the person has to fill in the guild's form next."""
+    """Whether the user has to fill in the guild's form next."""
     roles: list[InviteRoleObject] | UnsetType = UNSET
     target_type: int | UnsetType = UNSET
     target_user: UserObject | UnsetType = UNSET
 
 
 def invite_guild_object(guild: Guild) -> InviteGuildObject:
-    """Return a guild for people outside of it."""
+    """Return a guild for users outside it."""
     return InviteGuildObject(
         id=str(guild.id),
         name=guild.name,
@@ -153,7 +153,7 @@ def invite_object(
     counts: tuple[int, int] | None = None,
     with_metadata: bool = False,
 ) -> InviteObject:
-    """Return an invite for a reply, with member counts and metadata if asked."""
+    """Serialize an invite, optionally with member counts and metadata."""
     expires = invite.expires_at_ms
     rendered = InviteObject(
         code=invite.code,
@@ -183,7 +183,7 @@ IdList = Annotated[str, Meta(max_length=6000)]
 
 @wire_name("InviteCreate")
 class InviteCreateForm(Form, kw_only=True):
-    """Body of create_channel_invite."""
+    """Request body for create_channel_invite."""
 
     max_age: Annotated[int, Meta(ge=0, le=60 * 24 * 3600)] | UnsetType | None = UNSET
     max_uses: Annotated[int, Meta(ge=0, le=100)] | UnsetType | None = UNSET
@@ -216,7 +216,7 @@ class InviteCreateForm(Form, kw_only=True):
 
 
 class InviteQuery(Struct, kw_only=True):
-    """Query of invite_resolve. The reply always has the time of expiry."""
+    """Query parameters for invite_resolve. The response always includes the expiration."""
 
     with_counts: bool = False
     with_expiration: bool = True
@@ -226,13 +226,13 @@ class InviteQuery(Struct, kw_only=True):
 
 
 class TargetsPut(Struct, kw_only=True):
-    """Body of update_invite_target_users. The CSV can come as a file, or as this text."""
+    """Request body for update_invite_target_users. The CSV can come as a file, or as this text."""
 
     target_users_file: str | None = None
 
 
 class TargetsJobObject(Struct, gc=False, kw_only=True):
-    """The state of reading an invite's list of users. The status 2 means completed."""
+    """The processing status of an invite's target list. Status 2 means completed."""
 
     status: int = 2
     total_users: int
@@ -243,13 +243,13 @@ class TargetsJobObject(Struct, gc=False, kw_only=True):
 
 
 class VanityObject(Struct, gc=False, kw_only=True):
-    """A guild's vanity address."""
+    """A guild's vanity URL."""
 
     code: str | None
     uses: int
 
 
 class VanityPatch(Struct, kw_only=True):
-    """Body of update_guild_vanity_url."""
+    """Request body for update_guild_vanity_url."""
 
     code: Annotated[str, Meta(max_length=100)] | None

@@ -1,4 +1,4 @@
-"""Takes away the channel permissions that were given to individual members."""
+"""Revoking and restoring per-member channel overwrites."""
 
 from collections.abc import Container, Iterable
 
@@ -9,7 +9,7 @@ from hearth.core.moderation.undo.models import OverwriteChanged
 
 
 def revocations(channels: Iterable[Channel], user_ids: Container[int]) -> list[OverwriteChanged]:
-    """Return the changes that end the personal access of these users. Denials stay."""
+    """Return the changes that remove these users' allow overwrites. Denies are kept."""
     return [
         OverwriteChanged(channel.id, old.id, old, replace(old, allow=0) if old.deny else None)
         for channel in channels

@@ -29,7 +29,7 @@ COMPLETED_ONBOARDING, BYPASSES_VERIFICATION, STARTED_ONBOARDING = 1 << 1, 1 << 2
 
 
 class Hold:
-    """The reasons why a member is held back, as bits of `Member.holds`."""
+    """The reasons why a member is on hold, as bits of `Member.holds`."""
 
     RULES: Final = 1 << 0
     """The member has not accepted the rules yet."""
@@ -70,7 +70,7 @@ class Member(Struct, frozen=True, gc=False, kw_only=True):
         return bool(self.holds & (Hold.RULES | Hold.QUEUE))
 
     def is_read_only(self, wall_ms: int) -> bool:
-        """Return whether the member is held back or timed out. Administrators are exempt."""
+        """Return whether the member is on hold or timed out. Administrators are exempt."""
         return bool(self.holds) or self.is_timed_out(wall_ms)
 
     def is_timed_out(self, wall_ms: int) -> bool:
@@ -107,7 +107,7 @@ class PartialMemberObject(Struct, gc=False, kw_only=True):
     premium_since: None = None
     pending: bool = False
     holds: int | UnsetType = UNSET
-    """The bits of `Hold`, if there are any. Discord lacks this field."""
+    """The bits of `Hold`, if there are any. A Hearth extension."""
 
 
 class MemberObject(PartialMemberObject, gc=False, kw_only=True):
@@ -123,7 +123,7 @@ def _format_timeout(member: Member) -> str | None:
 
 
 def member_object(member: Member, user: User, *, in_event: bool = False) -> MemberObject:
-    """Return a member with the user, for a reply or an event."""
+    """Serialize a member with the user,."""
     return MemberObject(
         user=user_json(user),
         roles=[str(role_id) for role_id in member.roles],
@@ -166,7 +166,7 @@ Nick = Annotated[str, name_limits(0, 32)]
 
 
 class MemberPatch(Form, kw_only=True):
-    """Body of update_guild_member."""
+    """Request body for update_guild_member."""
 
     nick: Nick | UnsetType | None = UNSET
     roles: Annotated[list[Snowflake], skipping_null(350)] | UnsetType | None = UNSET
@@ -191,7 +191,7 @@ class MemberPatch(Form, kw_only=True):
 
 
 class MyMemberPatch(Struct, kw_only=True):
-    """Body of update_my_guild_member."""
+    """Request body for update_my_guild_member."""
 
     nick: Nick | UnsetType | None = UNSET
     bio: Annotated[str, Meta(max_length=190)] | UnsetType | None = UNSET
@@ -200,13 +200,13 @@ class MyMemberPatch(Struct, kw_only=True):
 
 
 class MyNick(Struct, kw_only=True):
-    """Body and reply of update_my_nick."""
+    """Request and response body for update_my_nick."""
 
     nick: Nick | UnsetType | None = UNSET
 
 
 class MemberPut(Struct, kw_only=True):
-    """Body of add_guild_member."""
+    """Request body for add_guild_member."""
 
     access_token: Annotated[str, Meta(max_length=10240)]
     nick: Nick | None = None
@@ -217,14 +217,14 @@ class MemberPut(Struct, kw_only=True):
 
 
 class MembersQuery(Struct, kw_only=True):
-    """Query of list_guild_members."""
+    """Query parameters for list_guild_members."""
 
     limit: Annotated[int, Meta(ge=1, le=1000)] = 1
     after: Snowflake = 0
 
 
 class MemberSearchQuery(Struct, kw_only=True):
-    """Query of search_guild_members."""
+    """Query parameters for search_guild_members."""
 
     query: Annotated[str, Meta(min_length=1, max_length=100)]
     limit: Annotated[int, Meta(ge=1, le=1000)] = 1

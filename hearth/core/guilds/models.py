@@ -58,7 +58,7 @@ class Guild(Struct, frozen=True, gc=False, kw_only=True):
     widget_code: str | None = None
     """The invite that the widget shows."""
     bots_capped: bool = False
-    """Whether a bot never has more rights than the person who added it."""
+    """Whether a bot never has more permissions than the user who added it."""
     home_header: str | None = None
     vanity_code: str | None = None
     invites_disabled_until_ms: int | None = None
@@ -74,10 +74,10 @@ class Guild(Struct, frozen=True, gc=False, kw_only=True):
 
 
 class Snapshot(Struct, kw_only=True):
-    """One guild or private channel in memory, after commit `n`.
+    """One guild or DM in memory, after commit `n`.
 
-    A private channel has no guild and no roles, and its `recipients` are also its `members`.
-    `voice_states` are kept by user; `voice_channels`, `stages` and `calls` by channel.
+    A DM has no guild and no roles, and its `recipients` are also its `members`. `voice_states` are
+    kept by user; `voice_channels`, `stages` and `calls` by channel.
 
     Most tables are replaced by each commit and never change in place. `members`, `recipients`,
     `users` and `presences` do change in place, because copying 50,000 rows would block the event
@@ -106,14 +106,14 @@ class Snapshot(Struct, kw_only=True):
     threads: dict[int, Thread] = {}
     """The active threads. `channels` has no threads."""
     archived: dict[int, Thread] = {}
-    """Those archived threads that calls have used in the last minutes."""
+    """Recently used archived threads."""
     joined: dict[int, list[int]] | None = None
-    """The IDs of active threads by member, from the first use until they change."""
+    """A lazily built index of active thread IDs by member."""
     n: int = 0
 
     @property
     def required_guild(self) -> Guild:
-        """The guild, for code that never runs in a private channel."""
+        """The guild, for code that never runs in a DM."""
         assert self.guild is not None
         return self.guild
 
@@ -150,13 +150,13 @@ class Snapshot(Struct, kw_only=True):
         return replace(self, archived=added | self.archived)
 
     def sponsors(self) -> dict[int, int]:
-        """Return the people at whose rights bots are capped, by the ID of the bot."""
+        """Map each capped bot's ID to its sponsor, the user whose permissions limit it."""
         if self.guild is None or not self.guild.bots_capped:
             return {}
         return {bot_id: integration.user_id for bot_id, integration in self.integrations.items()}
 
     def has_independent_sponsor(self, bot_id: int, owner_id: int) -> bool:
-        """Return whether somebody other than its owner added a bot or took it over."""
+        """Return whether someone other than its owner added a bot or took it over."""
         added = self.integrations.get(bot_id)
         return added is not None and added.user_id != owner_id
 
@@ -171,12 +171,12 @@ class Snapshot(Struct, kw_only=True):
         return member is not None and added.user_id not in self.members
 
     def can_access(self, user_id: int) -> bool:
-        """Return whether a user may read the guild: a member, but no stranded bot."""
+        """Return whether a user is a member, and not a stranded bot."""
         return user_id in self.members and not self.is_stranded(user_id)
 
 
 class GuildObject(Struct, gc=False, kw_only=True):
-    """A guild in replies and events. Features that Hearth lacks have empty values."""
+    """A guild in responses and events. Features that Hearth lacks have empty values."""
 
     id: str
     name: str
@@ -240,7 +240,7 @@ def incidents_object(guild: Guild) -> IncidentsObject | None:
 
 
 def guild_object(snapshot: Snapshot, *, with_counts: bool = False) -> GuildObject:
-    """Return a guild with its roles, and with the number of members and online members if asked."""
+    """Serialize a guild with its roles, and optionally with member counts."""
     guild = snapshot.required_guild
     return GuildObject(
         id=str(guild.id),
@@ -298,7 +298,7 @@ class GuildPreviewObject(Struct, gc=False, kw_only=True):
 
 
 def guild_preview_object(snapshot: Snapshot) -> GuildPreviewObject:
-    """Return the preview of a guild."""
+    """Return a guild's preview."""
     guild = snapshot.required_guild
     return GuildPreviewObject(
         id=str(guild.id),
@@ -349,7 +349,7 @@ def my_guild_object(
 
 
 class MyGuildsQuery(Struct, kw_only=True):
-    """Query of list_my_guilds."""
+    """Query parameters for list_my_guilds."""
 
     before: Snowflake | None = None
     after: Snowflake | None = None

@@ -1,4 +1,4 @@
-"""Reads of guilds and everything that belongs to them: a part of the `MetadataStore` port."""
+"""Queries for guilds and everything that belongs to them, as part of `MetadataStore`."""
 
 from collections.abc import Collection, Iterable
 from typing import Protocol
@@ -19,7 +19,7 @@ class GuildStore(Protocol):
     async def guild(self, guild_id: int) -> Snapshot | None:
         """Return a whole guild with the users of its members, but without presences.
 
-        Members, channels and roles are in order of their IDs. The snapshot's `n` is 0.
+        Members, channels and roles are ordered by ID. The snapshot's `n` is 0.
         """
         ...
 
@@ -51,7 +51,7 @@ class GuildStore(Protocol):
         ...
 
     async def emoji_image(self, emoji_id: int) -> EmojiImage | None:
-        """Return the image of an emoji that an earlier version stored in the directory."""
+        """Return an emoji image that an earlier version stored in SQL."""
         ...
 
     async def emoji_images(self, limit: int) -> list[EmojiImage]:
@@ -80,11 +80,11 @@ class GuildStore(Protocol):
         ...
 
     async def invite(self, code: str) -> Invite | None:
-        """Return the invite with exactly this code, also if it has expired."""
+        """Return the invite with exactly this code, even if it has expired."""
         ...
 
     async def guild_invites(self, guild_id: int) -> list[Invite]:
-        """Return a guild's invites, expired ones included, the oldest first."""
+        """Return a guild's invites, expired ones included, oldest first."""
         ...
 
     async def audit_entries(
@@ -99,11 +99,11 @@ class GuildStore(Protocol):
         target_id: int | None = None,
         hidden_channel_ids: Collection[int] = (),
     ) -> list[AuditEntry]:
-        """Return up to `limit` entries of a guild's audit log below `before`, the newest first.
+        """Return up to `limit` entries of a guild's audit log below `before`, newest first.
 
-        With `after` they are the oldest above it, the oldest first. `user_id`, `action_type` and
-        `target_id` select the entries of one actor, one action and one target. Entries stored
-        with one of `hidden_channel_ids` are skipped.
+        With `after` they are the oldest above it, oldest first. `user_id`, `action_type` and
+        `target_id` select the entries of one actor, one action and one target. Entries stored with
+        one of `hidden_channel_ids` are skipped.
         """
         ...
 
@@ -112,12 +112,12 @@ class GuildStore(Protocol):
         ...
 
     async def guild_exports(self) -> list[GuildExport]:
-        """Return the last export of every guild, the oldest first."""
+        """Return the last export of every guild, oldest first."""
         ...
 
     async def ids_used_elsewhere(self, guild_id: int, ids: Iterable[int]) -> set[int]:
-        """Return those of the IDs that something outside a guild has.
+        """Return the given IDs that are in use outside a guild.
 
-        Users, guilds, channels, roles, emojis, stickers and webhooks count.
+        Checks users, guilds, channels, roles, emojis, stickers and webhooks.
         """
         ...

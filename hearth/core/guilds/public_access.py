@@ -1,4 +1,4 @@
-"""Decides which parts of a guild are shown to people who are not in it."""
+"""Decides which parts of a guild are shown to users who are not in it."""
 
 from hearth.core.guilds.members import Member
 from hearth.core.guilds.models import Snapshot

@@ -11,7 +11,7 @@ from hearth.core.validation import FormProblem
 from hearth.core.wire_names import wire_name
 
 MAX_GUILD_ROLES = 250
-"""Maximum roles of a guild."""
+"""Maximum roles per guild."""
 
 
 @wire_name("Role")
@@ -53,7 +53,7 @@ class RoleTagsObject(Struct, gc=False, kw_only=True):
 
 
 class RoleObject(Struct, gc=False, kw_only=True):
-    """A role in replies and events. Only managed roles have `tags`."""
+    """A role in responses and events. Only managed roles have `tags`."""
 
     id: str
     name: str
@@ -71,7 +71,7 @@ class RoleObject(Struct, gc=False, kw_only=True):
 
 
 def role_object(role: Role) -> RoleObject:
-    """Return a role for a reply or an event."""
+    """Serialize a role."""
     return RoleObject(
         id=str(role.id),
         name=role.name,
@@ -102,7 +102,7 @@ class RoleColors(Struct, kw_only=True):
 
 
 class RolePatch(Form, kw_only=True):
-    """Body of update_guild_role. `colors` takes precedence over `color`."""
+    """Request body for update_guild_role. `colors` takes precedence over `color`."""
 
     name: Annotated[str, name_limits(1, 100)] | UnsetType | None = UNSET
     permissions: Bits | UnsetType | None = UNSET
@@ -116,8 +116,7 @@ class RolePatch(Form, kw_only=True):
     def values(self) -> dict[str, Any]:
         """Return the requested fields of `Role`.
 
-        A null asks for the value of a new role. For the name and the permissions, a null changes
-        nothing.
+        Null resets a field to its default, and is ignored for the name and permissions.
         """
         values: dict[str, Any] = {}
         if self.name is not UNSET and self.name is not None:
@@ -151,4 +150,4 @@ class RolePatch(Form, kw_only=True):
 
 
 class RoleCreate(RolePatch, kw_only=True):
-    """Body of create_guild_role, with the fields of update_guild_role."""
+    """Request body for create_guild_role, with the fields of update_guild_role."""

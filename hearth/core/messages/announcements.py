@@ -28,7 +28,7 @@ class Crosspost(Struct, frozen=True, gc=False, kw_only=True):
 
 @wire_name("Follow")
 class FollowChannelForm(Struct, kw_only=True):
-    """Body of follow_channel: the channel that gets the published messages."""
+    """Request body for follow_channel: the channel that gets the published messages."""
 
     webhook_channel_id: Snowflake
 

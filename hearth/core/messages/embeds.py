@@ -1,8 +1,8 @@
-"""Embeds of messages (Discord reference, "Message resource", "Embed object").
+"""Message embeds (Discord reference, "Embed object").
 
-An embed can show a file of its own message: `attachment://chart.png`. It is stored as
-`attachment://ID`. Each reader gets a freshly signed address, and the file is not listed again
-among the message's attachments. The same goes for copies of external images (`core.embed_images`).
+An embed can refer to one of its message's files as `attachment://chart.png`, which is stored as
+`attachment://ID`. Readers get a freshly signed URL, and the file is omitted from the message's
+attachments. Copies of external images (`previews/embed_images.py`) work the same way.
 """
 
 import re
@@ -21,7 +21,7 @@ from hearth.core.validation import FormProblem
 
 MAX_EMBEDS = 10
 MAX_EMBED_CHARACTERS = 6000
-"""Maximum characters in all embeds of a message: titles, descriptions, fields, footers, authors."""
+"""Maximum characters in all embeds per message: titles, descriptions, fields, footers, authors."""
 
 LINK_SCHEMES = ("http", "https")
 IMAGE_SCHEMES = ("http", "https", "attachment")

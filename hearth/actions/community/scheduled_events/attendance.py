@@ -1,4 +1,4 @@
-"""The people who attend a scheduled event, or single occurrences of its series."""
+"""RSVPs to scheduled events and to individual occurrences."""
 
 from itertools import islice
 
@@ -38,7 +38,7 @@ from hearth.core.users.models import user_json
 from hearth.runtime.scopes import GuildScope
 
 MAX_LISTED_OCCURRENCES = 10
-"""Coming occurrences that are listed, and that people can answer one by one."""
+"""Also limits how far ahead users can RSVP to individual occurrences."""
 
 OCCURRENCE_PATH = EVENT_PATH + "/{guild_scheduled_event_exception_id}"
 _RSVP_RATE = Rate(20, per=20)
@@ -48,7 +48,7 @@ _RSVP_RATE = Rate(20, per=20)
 async def list_guild_scheduled_event_users(
     scope: GuildScope, query: AttendeesQuery
 ) -> list[AttendanceObject]:
-    """Return the people who attend an event, in order of their IDs."""
+    """Return the users who attend an event, ordered by ID."""
     return await _list_attendees(scope, await load_event(scope), 0, query)
 
 
@@ -56,7 +56,7 @@ async def list_guild_scheduled_event_users(
 async def list_guild_scheduled_event_exception_users(
     scope: GuildScope, guild_scheduled_event_exception_id: int, query: AttendeesQuery
 ) -> list[AttendanceObject]:
-    """Return the people who attend one occurrence, by their own answer or with its series."""
+    """List an occurrence's attendees, including users who attend the whole series."""
     event, occurrence_id = await load_event(scope), guild_scheduled_event_exception_id
     original_ms = created_ms(occurrence_id)
     if original_ms >= MAX_EVENT_TIME_MS or not is_occurrence(event, original_ms):
@@ -68,7 +68,7 @@ async def list_guild_scheduled_event_exception_users(
 async def count_guild_scheduled_event_users(
     scope: GuildScope, query: CountsQuery
 ) -> AttendeeCountsObject:
-    """Return the number of people who attend an event, and each of up to ten occurrences."""
+    """Count the attendees of an event and of up to ten occurrences."""
     event, count = await load_event(scope), scope.runtime.metadata.attendee_count
     return AttendeeCountsObject(
         guild_scheduled_event_count=await count(event.id, 0),
@@ -80,7 +80,7 @@ async def count_guild_scheduled_event_users(
 
 @operation("GET", EVENT_PATH + "/occurrences")
 async def list_scheduled_event_occurrences(scope: GuildScope) -> list[OccurrenceObject]:
-    """Return the next ten dates of an event, with their exceptions and the caller's answers."""
+    """List an event's next ten occurrences, with exceptions and the caller's RSVPs."""
     event = await load_event(scope)
     own = await _load_my_attendances(scope, event)
     return [
@@ -115,7 +115,7 @@ async def attend_scheduled_event(scope: GuildScope) -> AttendanceObject:
 
 @operation("DELETE", EVENT_PATH + "/users/@me", commits=True, rate=_RSVP_RATE)
 async def leave_scheduled_event(scope: GuildScope) -> None:
-    """Take back all answers of the caller to an event."""
+    """Withdraw all of the caller's RSVPs to an event."""
     event = await load_event(scope)
     own = await _load_my_attendances(scope, event)
     if own:
@@ -131,7 +131,7 @@ async def leave_scheduled_event(scope: GuildScope) -> None:
 async def answer_scheduled_event_occurrence(
     scope: GuildScope, guild_scheduled_event_exception_id: int, body: AttendancePut
 ) -> AttendanceObject:
-    """Attend one of the next ten occurrences of a series, or stay away from it."""
+    """Accept or decline one of the next ten occurrences of a series."""
     event, occurrence_id = await _require_open_event(scope), guild_scheduled_event_exception_id
     upcoming_ids = {
         occurrence.id for occurrence in islice(iter_occurrences(event), MAX_LISTED_OCCURRENCES)
@@ -168,7 +168,7 @@ async def _require_open_event(scope: GuildScope) -> ScheduledEvent:
 
 
 async def _load_my_attendances(scope: GuildScope, event: ScheduledEvent) -> dict[int, Attendance]:
-    """Return the caller's answers to an event by occurrence; 0 stands for the series."""
+    """Return the caller's RSVPs by occurrence ID, where 0 is the whole series."""
     attendances = await scope.runtime.metadata.member_attendances(
         event.guild_id, scope.caller.user_id
     )

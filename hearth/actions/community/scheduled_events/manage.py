@@ -57,10 +57,10 @@ from hearth.core.voice.permissions import STAGE_MODERATOR
 from hearth.runtime.scopes import AuditDraft, ChannelScope, GuildScope
 
 MAX_OPEN_EVENTS = 100
-"""Maximum scheduled and active events of a guild."""
+"""Maximum scheduled and active events per guild."""
 
 MAX_CLOCK_SKEW_MS = 60_000
-"""Time by which a new start may be in the past. The caller's clock can be behind."""
+"""How far in the past a start time may be, in case the client's clock is behind."""
 
 EVENTS_PATH = "/guilds/{guild_id}/scheduled-events"
 EVENT_PATH = EVENTS_PATH + "/{guild_scheduled_event_id}"
@@ -77,7 +77,7 @@ _CHANNEL_TYPES = {STAGE: ChannelType.GUILD_STAGE_VOICE, VOICE: ChannelType.GUILD
 async def list_guild_scheduled_events(
     scope: GuildScope, query: EventQuery
 ) -> list[ScheduledEventObject]:
-    """Return the scheduled and active events that the caller sees, the earliest first."""
+    """Return the scheduled and active events that the caller can see, earliest first."""
     existing = scope.snapshot.scheduled_events.values()
     events = [event for event in existing if scope.can_view(event.channel_id)]
     rendered = await _render_events(
@@ -92,7 +92,7 @@ async def list_guild_scheduled_events(
 
 @operation("GET", EVENT_PATH, anywhere=True)
 async def get_guild_scheduled_event(scope: GuildScope, query: EventQuery) -> ScheduledEventObject:
-    """Return an event. A completed or cancelled one stays for 90 days."""
+    """Return an event. A completed or canceled one stays for 90 days."""
     event = await load_event(scope)
     (rendered,) = await _render_events(scope, [event])
     if query.with_user_count:
@@ -121,7 +121,7 @@ async def create_guild_scheduled_event(
     existing = list(scope.snapshot.scheduled_events.values())
     orphaned: list[Entity] = []
     if len(existing) >= MAX_OPEN_EVENTS:
-        # Nobody sees the events of deleted channels, so nobody could make room.
+        # Events in deleted channels are invisible, so nobody could delete them to free a slot.
         channel_ids = {None, *scope.snapshot.channels}
         orphaned = [
             row
@@ -146,10 +146,10 @@ async def create_guild_scheduled_event(
 
 @operation("PATCH", EVENT_PATH, commits=True, body_bytes=IMAGE_BODY_BYTES)
 async def update_guild_scheduled_event(scope: GuildScope, body: EventPatch) -> ScheduledEventObject:
-    """Change, start, end or cancel an event.
+    """Update, start, end or cancel an event.
 
-    A series goes on with its next date when it is completed, and ends when it is cancelled. A new
-    start or rule removes its exceptions. An event on a stage opens and closes the stage.
+    Completing a series advances it to its next occurrence, and canceling ends it. A new start time
+    or rule removes its exceptions. A stage event also opens and closes its stage.
     """
     before = await load_event(scope)
     require_host(scope, before)
@@ -212,7 +212,7 @@ async def _screen_event(
 
 
 def _apply_details(event: ScheduledEvent, body: EventCreate | EventPatch) -> ScheduledEvent:
-    """Return an event with the description and the place of a request."""
+    """Apply a request's description and location."""
     if body.description is not UNSET:
         event = replace(event, description=body.description or None)
     if body.entity_metadata is not UNSET:
@@ -226,9 +226,9 @@ def _apply_details(event: ScheduledEvent, body: EventCreate | EventPatch) -> Sch
 
 
 def _apply_schedule(event: ScheduledEvent, body: EventPatch) -> ScheduledEvent:
-    """Return an event with the times and the rule of a request.
+    """Apply a request's times and recurrence rule.
 
-    Times that the event shows already change nothing, although an exception may have caused them.
+    Resending the currently displayed times is a no-op, even if they come from an exception.
     """
     occurrence, rule = current_occurrence(event), event.rule
     start_ms = parse_optional_timestamp(body.scheduled_start_time) or occurrence.start_ms
@@ -263,7 +263,7 @@ def _apply_schedule(event: ScheduledEvent, body: EventPatch) -> ScheduledEvent:
 
 
 def _without_end(rule: Recurrence | None) -> Recurrence | None:
-    """Return a rule without its end. A series with another end is still the same series."""
+    """Strip a rule's end date, because changing it does not start a new series."""
     return rule and replace(rule, end_ms=None)
 
 
@@ -283,7 +283,7 @@ def _with_status(event: ScheduledEvent, status: int, wall_ms: int) -> ScheduledE
 def _validate_event(
     scope: GuildScope, before: ScheduledEvent | None, event: ScheduledEvent
 ) -> None:
-    """Refuse an event with a wrong place or time, or one that the caller may not host."""
+    """Validate an event's location and times, and the caller's permission to host it."""
     problems = list(_location_problems(scope, event))
     if not problems or event.entity_type == EXTERNAL:
         require_host(scope, event)
@@ -372,7 +372,7 @@ def _event_audit(
 async def _render_events(
     scope: GuildScope, events: Sequence[ScheduledEvent]
 ) -> list[ScheduledEventObject]:
-    """Return events with their creators and with the caller's answers."""
+    """Serialize events with their creators and the caller's RSVPs."""
     runtime = scope.runtime
     await runtime.load_users({event.creator_id for event in events if event.creator_id})
     attendances = await runtime.metadata.member_attendances(scope.guild.id, scope.caller.user_id)

@@ -1,4 +1,4 @@
-"""Moves and cancels single occurrences of a recurring event."""
+"""Rescheduling and canceling individual occurrences of a recurring event."""
 
 from collections.abc import Iterable
 
@@ -40,7 +40,7 @@ from hearth.core.validation import FormProblem
 from hearth.runtime.scopes import AuditDraft, GuildScope
 
 MAX_EXCEPTIONS = 50
-"""Maximum exceptions of a series. Those of past occurrences do not count."""
+"""Maximum exceptions per series. Those of past occurrences do not count."""
 
 _INVALID_CODE = "GUILD_SCHEDULED_EVENT_EXCEPTION_INVALID"
 _OUT_OF_ORDER = (
@@ -54,7 +54,7 @@ _AUDITED_FIELDS = ("scheduled_start_time", "scheduled_end_time", "is_canceled")
 async def create_guild_scheduled_event_exception(
     scope: GuildScope, body: ExceptionCreate
 ) -> ExceptionObject:
-    """Move or cancel one occurrence of a series. A moved one stays between its neighbors."""
+    """Reschedule or cancel one occurrence. It cannot move past the previous or next one."""
     event = await _require_editable_series(scope)
     original_ms = parse_optional_timestamp(body.original_scheduled_start_time) or 0
     problem = None
@@ -75,7 +75,7 @@ async def create_guild_scheduled_event_exception(
 async def update_guild_scheduled_event_exception(
     scope: GuildScope, exception_id: int, body: ExceptionPatch
 ) -> ExceptionObject:
-    """Change the exception of an occurrence."""
+    """Update the exception of an occurrence."""
     event = await _require_editable_series(scope)
     before = _require_exception(event, exception_id)
     after = _apply_patch(before, body)
@@ -86,7 +86,7 @@ async def update_guild_scheduled_event_exception(
 
 @operation("DELETE", EVENT_PATH + "/exceptions/{exception_id}", commits=True)
 async def delete_guild_scheduled_event_exception(scope: GuildScope, exception_id: int) -> None:
-    """Let an occurrence follow its series again."""
+    """Restore an occurrence to its regular schedule."""
     event = await _require_editable_series(scope)
     await _commit_exception(scope, event, _require_exception(event, exception_id), None)
 

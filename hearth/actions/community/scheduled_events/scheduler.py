@@ -1,4 +1,4 @@
-"""Starts and ends scheduled events when their time has come, and reminds the people who attend."""
+"""The background job that starts and ends scheduled events and sends reminders."""
 
 import asyncio
 import logging
@@ -28,16 +28,14 @@ from hearth.runtime.scopes import GuildScope
 logger = logging.getLogger(__name__)
 
 POLL_INTERVAL_S = 5.0
-"""Seconds between two searches for events that are due."""
 
 REMINDER_BATCH_SIZE = 200
-"""Attendees who are reminded in one step."""
 
 _DEFAULT_PREFERENCES = RecipientSettings()
 
 
 async def run_event_scheduler(runtime: Runtime) -> None:
-    """Keep the events of all guilds on time until cancelled."""
+    """Poll for due events until canceled."""
     while True:
         await asyncio.sleep(POLL_INTERVAL_S)
         try:
@@ -49,7 +47,7 @@ async def run_event_scheduler(runtime: Runtime) -> None:
 
 
 async def advance_events(runtime: Runtime) -> None:
-    """Take the next step of each event that is due. One that fails delays no other."""
+    """Advance every due event. A failure does not delay the others."""
     for event in await runtime.metadata.due_events(runtime.wall_ms()):
         params = {"guild_id": event.guild_id, "event_id": event.id}
         try:
@@ -62,7 +60,7 @@ async def advance_events(runtime: Runtime) -> None:
 
 @operation(name="advance_event", commits=True)
 async def advance_event(scope: GuildScope, event_id: int) -> None:
-    """Start or end an event, remind its attendees, or delete it when it has long been over."""
+    """Start or end an event, send its reminders, or delete it after its retention period."""
     wall_ms = scope.runtime.wall_ms()
     before = scope.snapshot.scheduled_events.get(event_id)
     if before is None:
@@ -73,19 +71,19 @@ async def advance_event(scope: GuildScope, event_id: int) -> None:
     event = next_event_state(before, scope.snapshot, wall_ms)
     if event != before:
         event = await commit_event(scope, before, event)
-    # Nobody is on the stage of an event that ends by itself.
+    # An event ends automatically only when its stage is empty.
     stage = scope.snapshot.stages.get(before.channel_id or 0)
     if stage is not None and stage.id == before.stage_id and event.status != ACTIVE:
         scope.publish([StageInstanceDelete(stage)], delete=[stage])
     if is_reminder_due(event, wall_ms):
-        # An event that waits for its first person has begun, so "soon" would be wrong.
+        # The start time of an event that nobody has joined has passed, so "soon" would be wrong.
         if event.status == ACTIVE or wall_ms < current_occurrence(event).start_ms:
             await _send_reminders(scope, event)
         await commit_event(scope, event, replace(event, reminded=event.status))
 
 
 async def _send_reminders(scope: GuildScope, event: ScheduledEvent) -> None:
-    """Tell the attendees who see an event that it starts soon, or has started."""
+    """Notify the attendees who can see an event that it is about to start or has started."""
     runtime, snapshot, last = scope.runtime, scope.snapshot, 0
     channel = snapshot.channels.get(event.channel_id or 0)
     if channel is None and event.channel_id is not None:
@@ -119,7 +117,7 @@ async def _send_reminders(scope: GuildScope, event: ScheduledEvent) -> None:
 def _build_reminder(
     event: ScheduledEvent, guild_name: str, preferences: RecipientSettings, wall_ms: int
 ) -> Notification:
-    """Return a person's notification. It makes no sound if they do not want to be disturbed."""
+    """Build a reminder, which is silent during quiet hours and Do Not Disturb."""
     texts, own = get_translations(preferences.locale), preferences.preferences
     strings = texts.notifications
     title, body = strings.hidden["reminder"], strings.event_started

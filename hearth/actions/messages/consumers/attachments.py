@@ -1,4 +1,4 @@
-"""Records the message of each attachment, and deletes the files of deleted messages."""
+"""Links attachments to their messages, and deletes the files of deleted messages."""
 
 from hearth.actions.messages.consumers.journal import (
     consume_batch,
@@ -15,12 +15,12 @@ NAME = "attachments"
 
 
 async def run(runtime: Runtime) -> None:
-    """Follow the journal until cancelled."""
+    """Follow the journal until canceled."""
     await run_consumer(runtime, NAME, derive)
 
 
 async def step(runtime: Runtime) -> int:
-    """Process the next rows of the journal; return their number."""
+    """Process one batch of journal rows, and return the row count."""
     return await consume_batch(runtime, NAME, derive)
 
 

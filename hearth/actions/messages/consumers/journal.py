@@ -1,4 +1,4 @@
-"""Follows the journal from a cursor. After a crash, some rows are processed again."""
+"""The journal consumer loop. Delivery is at least once: rows can be replayed after a crash."""
 
 import asyncio
 import logging
@@ -20,19 +20,18 @@ MAX_BATCH_ENTRIES = 1_000
 """Maximum entries in one step. A single row may have more, up to 1,024."""
 
 MAX_SCANNED_ENTRIES = 10_000
-"""Maximum entries that one step reads, with the imported ones that it leaves out."""
+"""Includes the imported entries that a batch skips."""
 
 CHUNK_ENTRIES = 200
 """Entries that can be read, or sorted by their kind, without a noticeable pause."""
 
 ENTRIES_PER_YIELD = 25
-"""Entries that are processed before the event loop gets its turn."""
 
 BATCH_DELAY_S = 1.0
-"""Pause between two rounds, so that new entries are processed together."""
+"""Lets new entries accumulate into a batch."""
 
 MAX_RETRY_DELAY_S = 4.0
-"""Pause after several failures because of storage."""
+"""The backoff limit after storage errors."""
 
 MAX_DRAIN_ROUNDS = 20
 """Limits `drain` on a busy server, whose journal never ends."""
@@ -41,24 +40,20 @@ _IMPORT = int(EntryKind.IMPORT)
 _kind = itemgetter(0)
 
 MessageKey = tuple[int, int]
-"""The IDs of a channel and of a message."""
 
 Derive = Callable[[Runtime, list[JournalRow]], Awaitable[tuple[list[Entity], list[Entity]]]]
-"""Returns the entities to save and to delete for some rows. A repetition must change nothing."""
+"""Maps journal rows to the entities to save and delete. Must be idempotent."""
 
 
 async def run_consumer(runtime: Runtime, name: str, derive: Derive) -> None:
-    """Follow the journal until cancelled."""
+    """Follow the journal until canceled."""
     await run_consumer_loop(runtime, name, lambda: _process_batch(runtime, name, derive))
 
 
 async def run_consumer_loop(
     runtime: Runtime, name: str, process_batch: Callable[[], Awaitable[tuple[int, bool]]]
 ) -> None:
-    """Call `process_batch` for new rows until cancelled.
-
-    It returns their number, and whether more wait.
-    """
+    """Call `process_batch` whenever the journal grows. It returns (row count, has more)."""
     wakeup = asyncio.Event()
     runtime.after_batch_hooks.append(wakeup.set)
     pause = BATCH_DELAY_S
@@ -82,13 +77,13 @@ async def run_consumer_loop(
 
 
 async def consume_batch(runtime: Runtime, name: str, derive: Derive) -> int:
-    """Process the next rows of the journal; return their number."""
+    """Process one batch of journal rows, and return the row count."""
     processed, _ = await _process_batch(runtime, name, derive)
     return processed
 
 
 async def drain(runtime: Runtime, name: str, derive: Derive) -> None:
-    """Process all rows that the journal has by now, and those that this causes."""
+    """Process the journal to its end, including rows that the processing adds."""
     for _ in range(MAX_DRAIN_ROUNDS):
         processed, has_more = await _process_batch(runtime, name, derive)
         while has_more:
@@ -116,10 +111,10 @@ async def read_journal_batch(
     *,
     low_priority: bool = True,
 ) -> tuple[list[JournalRow], bool]:
-    """Return the rows after row `after` for one step, and whether there are more.
+    """Return the next batch of rows after `after`, and whether more follow.
 
-    The rows list imported messages only of the channels that `imported` accepts. An import thus
-    causes no further steps, each with a flush that posts would wait for. `low_priority` is that of
+    Imported messages are included only for channels that `imported` accepts. Otherwise an import
+    would cause extra batches, whose flushes delay new messages. `low_priority` is passed to
     `LoadTracker.yield_if_due`.
     """
     rows: list[JournalRow] = []
@@ -148,7 +143,7 @@ def _without_imported(row: JournalRow, include: Callable[[int], bool]) -> Journa
 
 
 async def iter_entries(rows: list[JournalRow]) -> AsyncIterator[tuple[int, int, int]]:
-    """Yield the entries of rows in order, with regular turns for the event loop."""
+    """Iterate over the entries in order, periodically yielding to the event loop."""
     seen = 0
     for row in rows:
         for entry in row.entries:
@@ -159,12 +154,12 @@ async def iter_entries(rows: list[JournalRow]) -> AsyncIterator[tuple[int, int, 
 
 
 def message_keys(rows: list[JournalRow], kinds: Container[int]) -> dict[MessageKey, None]:
-    """Return the messages that have an entry of one of these kinds, each once and in order."""
+    """Return the keys of messages with entries of these kinds, deduplicated and in order."""
     return {entry[1:]: None for row in rows for entry in row.entries if entry[0] in kinds}
 
 
 async def iter_chunks(runtime: Runtime, rows: list[JournalRow]) -> AsyncIterator[list[JournalRow]]:
-    """Yield rows with about `CHUNK_ENTRIES` entries at a time. Calls of clients pass in between."""
+    """Yield chunks of about `CHUNK_ENTRIES` entries, letting client requests run in between."""
     start = entries = 0
     for end, row in enumerate(rows, 1):
         entries += len(row.entries)
@@ -178,7 +173,7 @@ async def iter_chunks(runtime: Runtime, rows: list[JournalRow]) -> AsyncIterator
 async def iter_messages(
     runtime: Runtime, keys: Iterable[MessageKey], *, low_priority: bool = False
 ) -> AsyncIterator[list[Message]]:
-    """Yield the messages that still exist, a few at a time. Calls of clients pass in between."""
+    """Yield the messages that still exist in small batches, letting client requests run between."""
     requested = list(keys)
     for start in range(0, len(requested), ENTRIES_PER_YIELD):
         if len(requested) > ENTRIES_PER_YIELD:

@@ -1,8 +1,7 @@
-"""Keeps the search index: follows the journal, and builds the index from the message log.
+"""Builds the search index from the message log, and updates it from the journal.
 
-The journal cursor is part of each transaction of the index. A message is indexed as it is now, so
-processing a row twice changes nothing. If the journal no longer has the rows behind the cursor, the
-index is rebuilt.
+Each index transaction includes the journal cursor. Messages are indexed in their current state, so
+replays are idempotent. If the journal was trimmed past the cursor, the index is rebuilt.
 """
 
 import asyncio
@@ -37,22 +36,20 @@ from hearth.runtime.runtime import Runtime
 logger = logging.getLogger(__name__)
 
 BUILD_PAGE_SIZE = 1_000
-"""Messages that are indexed in one step of a build."""
 
 BATCH_DELAY_S = 1.0
-"""Pause between two rounds, so that new messages are indexed together."""
+"""Lets new entries accumulate into a batch."""
 
 DOCUMENTS_PER_YIELD = 4
-"""Messages that become documents before calls of clients can pass."""
 
 MIN_BULK_SIZE, MAX_BULK_SIZE = 500, 4_000
-"""Imported messages that make a bulk on a server in use, and the size at which it is written.
+"""Imports on a busy server switch to bulk writes at the minimum, and flush at the maximum.
 
-Larger changes write fewer bytes for each message.
+Larger batches write fewer bytes per message.
 """
 
 BUSY_BULK_SIZE = 200
-"""Messages of one round that make a bulk too. Flushes of the index would delay further posts."""
+"""A batch this large is also written in bulk, because index flushes would delay new messages."""
 
 RETRY_DELAY_S = 5.0
 PRUNE_INTERVAL_S = 3600.0
@@ -62,7 +59,7 @@ _INDEXED_KINDS = ADDITIONS | {EntryKind.UPDATE, EntryKind.DELETE, EntryKind.PIN,
 
 
 async def run(runtime: Runtime) -> None:
-    """Build and follow until cancelled."""
+    """Build and follow until canceled."""
     search, indexing = runtime.search.index, runtime.search
     if search is None:
         return
@@ -123,7 +120,7 @@ async def _step(runtime: Runtime) -> tuple[int, bool]:
         if not progress.built:
             indexing.ready = indexing.reindexing = progress.renewing
             if not progress.cursor and not progress.channel_id:
-                # The build reads the log as it is now. Later changes are behind this row.
+                # The build sees the current log. Later changes come after this row.
                 progress = IndexProgress(await _last_journal_row(runtime))
         if await _has_gap(runtime, progress):
             logger.warning("search index is rebuilt reason=journal cursor=%d", progress.cursor)
@@ -146,7 +143,7 @@ async def _step(runtime: Runtime) -> tuple[int, bool]:
 
 
 async def _has_gap(runtime: Runtime, progress: IndexProgress) -> bool:
-    """Return whether the journal misses rows that the index has not processed."""
+    """Return whether unprocessed rows have been trimmed from the journal."""
     # The last row that was processed must still be there, or the very first one.
     last = await runtime.log.journal(max(progress.cursor - 1, 0), 1)
     if progress.cursor:
@@ -155,7 +152,7 @@ async def _has_gap(runtime: Runtime, progress: IndexProgress) -> bool:
 
 
 class _Changes(Struct):
-    """The effect of some rows of the journal, which end with row `cursor`."""
+    """The index changes for the journal rows up to `cursor`."""
 
     cursor: int
     rows: int = 0
@@ -214,7 +211,8 @@ async def _build_documents(
     found: list[SearchDocument] = []
     await runtime.load_users(author_ids(messages))
     for i, message in enumerate(messages):
-        if not runtime.search.ready:  # Nobody can search yet, so do not wait for calls.
+        # Search is down until the build ends, so do not yield to requests.
+        if not runtime.search.ready:
             if i and not i % ENTRIES_PER_YIELD:
                 await asyncio.sleep(0)
         elif i % DOCUMENTS_PER_YIELD == 1:
@@ -293,7 +291,7 @@ async def _last_journal_row(runtime: Runtime) -> int:
 
 
 async def prune_deleted_channels(runtime: Runtime) -> int:
-    """Remove the messages of deleted channels; return their number."""
+    """Remove the messages of deleted channels, and return the count."""
     search, deleted = runtime.search.index, 0
     assert search is not None
     for channel_id in await unknown_channels(runtime, await search.channels()):

@@ -1,6 +1,6 @@
-"""Counts the messages of threads, as a part of the consumer "unread".
+"""Thread message counters, maintained by the "unread" consumer.
 
-The counters and the cursor are stored in one transaction, so each row of the journal counts once.
+Counters and cursor share a transaction, so each journal row counts exactly once.
 """
 
 from msgspec.structs import replace
@@ -26,7 +26,7 @@ async def compute_counts(runtime: Runtime, rows: list[JournalRow]) -> list[Threa
 
 
 def may_be_thread(runtime: Runtime, channel_id: int) -> bool:
-    """Return whether a channel may be a thread, as far as memory tells."""
+    """Return False only if the cached snapshot shows that the channel is not a thread."""
     aggregate = runtime.aggregates.get(runtime.cached_aggregate_id_of(channel_id) or 0)
     return (
         aggregate is None

@@ -26,7 +26,7 @@ NAME = "unread"
 
 
 async def run(runtime: Runtime) -> None:
-    """Follow the journal until cancelled."""
+    """Follow the journal until canceled."""
 
     def mark_due() -> None:
         runtime.mentions.is_dirty = True
@@ -38,8 +38,8 @@ async def run(runtime: Runtime) -> None:
 async def catch_up(runtime: Runtime) -> None:
     """Count the mentions of the last second, which `run` has not counted yet.
 
-    Without this, somebody who logs in right after a mention would not see it. Most of a long
-    backlog is left to `run`.
+    Without this, someone who logs in right after a mention would not see it. Most of a long backlog
+    is left to `run`.
     """
     state = runtime.mentions
     async with state.lock:
@@ -55,7 +55,7 @@ async def update_thread_counters(runtime: Runtime) -> None:
 
 
 async def step(runtime: Runtime) -> int:
-    """Process the next rows of the journal; return their number."""
+    """Process one batch of journal rows, and return the row count."""
     return (await _lock_and_process(runtime))[0]
 
 
@@ -65,7 +65,7 @@ async def _lock_and_process(runtime: Runtime) -> tuple[int, bool]:
 
 
 async def _process_batch(runtime: Runtime) -> tuple[int, bool]:
-    """Process rows; return their number and whether there are more. The caller has the turn."""
+    """Process one batch, and return (row count, has more). The caller must hold the lock."""
     after = await runtime.metadata.cursor(NAME)
     may_be_thread = cache(partial(thread_counts.may_be_thread, runtime))
     rows, has_more = await read_journal_batch(runtime, after, may_be_thread, low_priority=False)
@@ -109,12 +109,9 @@ async def derive(runtime: Runtime, rows: list[JournalRow]) -> tuple[list[Entity]
 
 
 def _mention_rows(message: Message, aggregate_id: int) -> list[Mention]:
-    """Return a mention for each user and role that a message names.
-
-    `aggregate_id` stands for everybody.
-    """
+    """Return a row for each mentioned user and role. `aggregate_id` is the target for @everyone."""
     targets = message.mentions + message.mention_roles
-    # Each message in a private channel counts as a mention of everybody in it.
+    # Each message in a DM counts as a mention of everyone in it.
     if message.mention_everyone or (
         aggregate_id == message.channel_id and message.type in USER_MESSAGE_TYPES
     ):

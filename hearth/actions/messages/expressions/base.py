@@ -29,7 +29,7 @@ class ExpressionRules(Struct, Generic[E], frozen=True, kw_only=True):
     not_found_error: ErrorSpec
 
     def get(self, scope: GuildScope, id: int) -> E:
-        """Return an expression of the guild; refuse an unknown ID."""
+        """Return an expression of the guild; reject an unknown ID."""
         found = self.get_all(scope.snapshot).get(id)
         if found is None:
             raise ApiError(self.not_found_error)
@@ -39,7 +39,7 @@ class ExpressionRules(Struct, Generic[E], frozen=True, kw_only=True):
         """Return an expression that the caller may change.
 
         Creators need CREATE_GUILD_EXPRESSIONS, all others need MANAGE_GUILD_EXPRESSIONS. Callers
-        without permission are refused before they learn whether the ID exists.
+        without permission are rejected before they learn whether the ID exists.
         """
         found = self.get_all(scope.snapshot).get(id)
         own = found is not None and found.user_id == scope.caller.user_id
@@ -59,10 +59,10 @@ class ExpressionRules(Struct, Generic[E], frozen=True, kw_only=True):
 
 
 class ExpressionManager(ExpressionRules[E], frozen=True, kw_only=True):
-    """A kind of expression whose event lists all of a guild.
+    """An expression type whose update event carries the guild's full list.
 
-    `audited` are the fields in the audit log. `actions` are the audit log's actions for creating,
-    changing and deleting. `event` makes the event that follows each change.
+    `audited` names the audited fields, `actions` holds the create, update and delete audit actions,
+    and `event` builds the update event.
     """
 
     audited: Sequence[str]

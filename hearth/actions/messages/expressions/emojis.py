@@ -44,12 +44,12 @@ EMOJIS = ExpressionManager[Emoji](
 
 
 def _emoji_asset(emoji_id: int, blob: bytes, type: str) -> Asset:
-    """Return the image of an emoji. It never changes, so its address has only the ID."""
+    """Return an emoji's asset. The image is immutable, so its URL needs no hash."""
     return Asset(path=f"emojis/{emoji_id}", hash=None, blob=blob, type=type, emoji_id=emoji_id)
 
 
 async def migrate_emoji_images(runtime: Runtime) -> int:
-    """Move the images that early versions stored in SQL to blobs; return their number."""
+    """Move the images that early versions stored in SQL to blobs, and return the count."""
     moved = 0
     while images := await runtime.metadata.emoji_images(20):
         for image in images:
@@ -62,13 +62,13 @@ async def migrate_emoji_images(runtime: Runtime) -> int:
 
 @operation("GET", "/guilds/{guild_id}/emojis", anywhere=True)
 async def list_guild_emojis(scope: GuildScope) -> list[EmojiObject]:
-    """The guild's emojis. Their creators are shown to people who manage emojis."""
+    """List a guild's emojis. Members who manage emojis also see the creators."""
     return await _render_emojis(scope, *scope.snapshot.emojis.values())
 
 
 @operation("GET", "/guilds/{guild_id}/emojis/{emoji_id}", anywhere=True)
 async def get_guild_emoji(scope: GuildScope, emoji_id: int) -> EmojiObject:
-    """One emoji. Its creator is shown to people who manage emojis."""
+    """Return an emoji. Members who manage emojis also see its creator."""
     return (await _render_emojis(scope, EMOJIS.get(scope, emoji_id)))[0]
 
 
@@ -100,7 +100,7 @@ async def create_guild_emoji(scope: GuildScope, body: EmojiCreate) -> EmojiObjec
 
 @operation("PATCH", "/guilds/{guild_id}/emojis/{emoji_id}", commits=True)
 async def update_guild_emoji(scope: GuildScope, emoji_id: int, body: EmojiPatch) -> EmojiObject:
-    """Change an emoji's name, or the roles that may use it."""
+    """Update an emoji's name, or the roles that may use it."""
     before = EMOJIS.get_editable(scope, emoji_id)
     after = replace(before, **body.values())
     if after != before:

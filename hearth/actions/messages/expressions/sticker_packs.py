@@ -1,4 +1,4 @@
-"""Sticker packs: the stickers of guilds that the operator offers to everybody on the server."""
+"""Sticker packs: the stickers of guilds that the operator offers to everyone on the server."""
 
 from hearth.core.errors import UNKNOWN_STICKER_PACK, ApiError
 from hearth.core.messages.expressions.stickers import (
@@ -13,7 +13,7 @@ from hearth.runtime.scopes import UserScope
 
 @operation("GET", "/sticker-packs")
 async def list_sticker_packs(scope: UserScope) -> StickerPacksObject:
-    """Return the sticker packs of this server. Everybody can send their stickers."""
+    """Return the sticker packs of this server. Everyone can send their stickers."""
     runtime = scope.runtime
     found = [
         await _load_pack(runtime, each) for each in dict.fromkeys(runtime.settings.sticker_packs)
@@ -32,7 +32,7 @@ async def get_sticker_pack(scope: UserScope, pack_id: int) -> StickerPackObject:
 
 
 async def _load_pack(runtime: Runtime, guild_id: int) -> StickerPackObject | None:
-    # This may be a copy of an aggregate that another process owns. It is only read.
+    # This may be a replica, which is fine for reading.
     snapshot = (await runtime.load_aggregate(guild_id)).snapshot
     if snapshot is None or (guild := snapshot.guild) is None:
         return None

@@ -47,19 +47,19 @@ STICKERS = ExpressionManager[Sticker](
 
 @operation("GET", "/guilds/{guild_id}/stickers", anywhere=True)
 async def list_guild_stickers(scope: GuildScope) -> list[StickerObject]:
-    """The guild's stickers. Their creators are shown to people who manage stickers."""
+    """List a guild's stickers. Members who manage stickers also see the creators."""
     return await _render_stickers(scope, *scope.snapshot.stickers.values())
 
 
 @operation("GET", "/guilds/{guild_id}/stickers/{sticker_id}", anywhere=True)
 async def get_guild_sticker(scope: GuildScope, sticker_id: int) -> StickerObject:
-    """One sticker. Its creator is shown to people who manage stickers."""
+    """Return a sticker. Members who manage stickers also see its creator."""
     return (await _render_stickers(scope, STICKERS.get(scope, sticker_id)))[0]
 
 
 @operation("GET", "/stickers/{sticker_id}")
 async def get_sticker(scope: UserScope, sticker_id: int) -> StickerObject:
-    """A sticker from any guild of the caller, or from a pack."""
+    """Return a sticker from one of the caller's guilds or from a pack."""
     sticker = await _find_usable_sticker(scope.runtime, scope.caller.user_id, sticker_id)
     if sticker is None:
         raise ApiError(UNKNOWN_STICKER)
@@ -103,7 +103,7 @@ async def create_guild_sticker(scope: GuildScope, body: StickerCreate) -> Sticke
 async def update_guild_sticker(
     scope: GuildScope, sticker_id: int, body: StickerPatch
 ) -> StickerObject:
-    """Change a sticker's name, related emoji or description."""
+    """Update a sticker's name, related emoji or description."""
     before = STICKERS.get_editable(scope, sticker_id)
     after = replace(before, **body.values())
     if after != before:
@@ -120,7 +120,7 @@ async def delete_guild_sticker(scope: GuildScope, sticker_id: int) -> None:
 async def resolve_stickers(scope: ChannelScope, ids: Sequence[int]) -> tuple[StickerItem, ...]:
     """Return the stickers for a message, each once.
 
-    Refuses stickers of guilds that the caller is not in. In guilds, stickers of other guilds need
+    Rejects stickers of guilds that the caller is not in. In guilds, stickers of other guilds need
     USE_EXTERNAL_STICKERS. Stickers of packs need neither.
     """
     items: list[StickerItem] = []
@@ -142,7 +142,7 @@ async def _find_usable_sticker(runtime: Runtime, user_id: int, sticker_id: int) 
     sticker = await runtime.metadata.sticker(sticker_id)
     if sticker is None:
         return None
-    # This may be a copy of an aggregate that another process owns. It is only read.
+    # This may be a replica, which is fine for reading.
     snapshot = (await runtime.load_aggregate(sticker.guild_id)).snapshot
     offered = sticker.guild_id in runtime.settings.sticker_packs
     if snapshot is None or not (offered or snapshot.can_access(user_id)):

@@ -17,19 +17,19 @@ MAX_ASSET_BYTES = 8 << 20
 """Maximum size of an avatar, icon, banner or splash."""
 
 MAX_ICON_BYTES = 256 << 10
-"""Maximum size of a role icon, as of an emoji."""
+"""The same limit as for emojis."""
 
 IMAGE_BODY_BYTES = 12 << 20
 """Maximum size of a request with an image. Base64 makes it a third larger."""
 
 
 async def as_chunks(data: bytes) -> AsyncIterator[bytes]:
-    """Yield bytes for a function that reads a stream."""
+    """Wrap bytes as an async stream."""
     yield data
 
 
 async def store_blob(runtime: Runtime, data: bytes) -> Blob:
-    """Store bytes that are no photo or video as a blob; refuse with 503 if the disk is full."""
+    """Store bytes as they are, or raise 503 if the disk is full. Not for photos or videos."""
     try:
         return await runtime.blobs.put(as_chunks(data), len(data))
     except StorageFullError as error:
@@ -37,7 +37,7 @@ async def store_blob(runtime: Runtime, data: bytes) -> Blob:
 
 
 def decode_image(field: str, data_uri: str, max_bytes: int) -> bytes:
-    """Return the image file in a data URI; refuse other data, naming `field`."""
+    """Return the image file in a data URI; reject other data, naming `field`."""
     if data_uri_size(data_uri) > max_bytes:
         text = f"File cannot be larger than {max_bytes / 1024:.1f} kb."
         raise invalid_form(((field,), "BINARY_TYPE_MAX_SIZE", text))
@@ -51,7 +51,7 @@ def decode_image(field: str, data_uri: str, max_bytes: int) -> bytes:
 async def store_image(
     runtime: Runtime, field: str, data_uri: str, max_bytes: int = MAX_ASSET_BYTES
 ) -> tuple[Blob, MediaInfo]:
-    """Store the image of a data URI without its metadata; refuse other data, naming `field`."""
+    """Store the image of a data URI without its metadata; reject other data, naming `field`."""
     data = decode_image(field, data_uri, max_bytes)
     try:
         return await runtime.images.store_image(as_chunks(data), max_bytes)
@@ -80,7 +80,7 @@ async def prepare_image_change(
 ) -> ImageChange:
     """Prepare a new image at `path`, or its removal. `owners` are the IDs of its `Asset`.
 
-    Refuses an invalid `data_uri`, naming `field`.
+    Rejects an invalid `data_uri`, naming `field`.
     """
     if not data_uri:
         return ImageChange(None, [], [Asset(path=path, hash=None, blob=b"", type="")])

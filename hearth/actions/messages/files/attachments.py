@@ -1,4 +1,4 @@
-"""Receives files, attaches them to messages, and renews their addresses."""
+"""Receiving uploads, attaching them to messages, and refreshing attachment URLs."""
 
 import mimetypes
 import re
@@ -63,7 +63,7 @@ _CONTENT_TYPE = re.compile(r"[a-z]+/[a-z0-9.+-]{1,100}")
 _ATTACHMENT_PATH = re.compile(r"^/(?:cdn|media)/attachments/(\d{1,20})/(\d{1,20})/[^/]+$")
 
 EXTRA_CONTENT_TYPES = {".webp": "image/webp", ".opus": "audio/ogg", ".md": "text/markdown"}
-"""Types that some versions of Python's table lack."""
+"""Missing from `mimetypes` in some Python versions."""
 
 
 # Receiving
@@ -78,12 +78,11 @@ async def receive_upload(
     chunks: AsyncIterable[bytes],
     max_bytes: int | None = None,
 ) -> Upload:
-    """Store a file that user `user_id` sends, and read its type, size and preview.
+    """Store an upload, and detect its type, dimensions and placeholder.
 
-    Photos and videos lose their metadata. A file that cannot be read is stored without a preview.
-    `declared_type` is the content type that the client named. Refuses files that are too large, of
-    a type that this server does not allow, or beyond the user's limit per hour. `user_id` is None
-    if the file was counted against this limit before.
+    Metadata is stripped from photos and videos. Undecodable files are stored without a preview.
+    Rejects files that are too large, have a forbidden type, or exceed the user's hourly quota.
+    `user_id` is None if the quota was already charged.
     """
     max_bytes = (
         runtime.settings.media.file_bytes
@@ -108,7 +107,7 @@ async def receive_upload(
     except BlobTooLargeError:
         raise ApiError(FILE_TOO_LARGE) from None
     except InvalidImageError as bad:
-        # Only a lack of memory or time ends here. Storing the file would reveal its metadata.
+        # The processor ran out of memory or time. Storing the original would leak its metadata.
         raise ApiError(STORAGE_FULL) from bad
     except StorageFullError as error:
         raise error.to_api_error() from error
@@ -138,7 +137,7 @@ class UploadSize(Struct):
 
 @operation(name="count_upload")
 async def count_upload(scope: SystemUserScope, body: UploadSize) -> None:
-    """Count the bytes that a user sends; refuse with 429 beyond the limit per hour."""
+    """Charge a user's hourly upload quota, or raise 429."""
     runtime = scope.runtime
     max_bytes = int(runtime.settings.media.user_bytes_per_hour * max(1.0, runtime.settings.scale))
     wait_s = runtime.counters.uploads.use(
@@ -180,7 +179,7 @@ async def commit_attachments(
 
 
 async def store_files(scope: ChannelScope, prepared: PreparedFiles) -> None:
-    """Turn uploads into files. If the call is refused, the uploads come back for a retry."""
+    """Convert uploads to attachments. A rollback restores the uploads, so the client can retry."""
     await scope.runtime.write(prepared.rows, prepared.used)
     scope.rollback.append(partial(scope.runtime.write, prepared.used, prepared.rows))
 
@@ -191,11 +190,11 @@ async def prepare_attachments(
     before: Sequence[Attachment] = (),
     needs: int = P.ATTACH_FILES,
 ) -> PreparedFiles:
-    """Return the attachments for a message that had those `before`, and what to store for them.
+    """Resolve a request's attachments against the existing ones (`before`), without storing them.
 
-    If the body has no `attachments`, all earlier ones stay. Otherwise, only those that it names
-    stay. Uploaded files that it does not name come last. Refuses new files without `needs`, more
-    than ten files, and if the body names a file that does not exist.
+    If the body omits `attachments`, all existing files are kept; otherwise only the listed ones.
+    Unlisted uploads are appended. Rejects unknown files, more than ten files, and new files without
+    the `needs` permissions.
     """
     if body.attachments is UNSET and not scope.uploads:
         return PreparedFiles(tuple(before))
@@ -240,7 +239,7 @@ _NewFile = tuple[Upload | PendingUpload, AttachmentRequest]
 
 
 async def _require_completed_upload(scope: ChannelScope, name: str, index: int) -> PendingUpload:
-    """Return a complete upload of the caller's for this channel; refuse all others."""
+    """Return the caller's finished upload for this channel."""
     upload = await scope.runtime.metadata.upload(name)
     expected = scope.channel.id, scope.caller.user_id
     if upload is None or not upload.blob or (upload.channel_id, upload.user_id) != expected:
@@ -313,16 +312,16 @@ def attachment_rows(
 
 
 async def delete_files(runtime: Runtime, attachments: Sequence[Attachment]) -> None:
-    """Delete the rows of files that have lost their message, so that their addresses stop working.
+    """Delete attachment rows, so that their URLs stop working.
 
-    The journal's consumer cannot do this alone: it may not have seen the message yet.
+    The journal consumer is not enough, because it may not have seen the message yet.
     """
     if attachments:
         await runtime.write([], [_file_row(0, attachment, 0) for attachment in attachments])
 
 
 async def require_files_allowed(scope: ChannelScope, files: Sequence[Attachment]) -> None:
-    """Refuse copies of files that the caller could not upload here."""
+    """Reject copies of files that the caller could not upload here."""
     scope.require(P.ATTACH_FILES)
     for file in files:
         _check_type(scope.runtime, "attachments", file.filename, file.content_type)
@@ -337,7 +336,7 @@ async def _require_caller_quota(scope: ChannelScope, size: int) -> None:
 async def require_storage_quota(
     runtime: Runtime, guild_id: int | None, user_id: int, size: int
 ) -> None:
-    """Refuse files beyond the limit of the guild or of the sender."""
+    """Reject files that exceed the guild's or the user's storage quota."""
     metadata = runtime.metadata
     if guild_id is not None and (max_bytes := runtime.settings.media.guild_bytes):
         _require_within_quota(
@@ -364,7 +363,7 @@ def _require_within_quota(size: int, max_bytes: int, reason: str) -> None:
     rate=Rate(10, per=10),
 )
 async def create_attachments(scope: MessageScope, body: UploadsCreate) -> UploadTargetsObject:
-    """Announce files. Each is sent to its own address, and a message names it within a day."""
+    """Request an upload URL for each file. Attach the uploads to a message within a day."""
     runtime = scope.runtime
     if any(request.file_size > runtime.settings.media.file_bytes for request in body.files):
         raise ApiError(FILE_TOO_LARGE)
@@ -425,7 +424,7 @@ def upload_reader(runtime: Runtime, name: str, chunks: AsyncIterable[bytes]) -> 
 
 @operation(name="put_upload", rate=Rate(500, per=10))
 async def put_upload(scope: PublicScope, upload_filename: str) -> None:
-    """Take in an announced file. Its address is secret, so it proves the right to send it."""
+    """Receive a pending upload. Knowing the secret URL is the authorization."""
     pending = await _require_pending_upload(scope.runtime, upload_filename)
     (upload,) = scope.uploads
     completed = replace(pending, blob=upload.blob, size=upload.size, **media_fields(upload))
@@ -434,7 +433,7 @@ async def put_upload(scope: PublicScope, upload_filename: str) -> None:
 
 @operation(name="forget_upload")
 async def forget_upload(scope: SystemUserScope, upload_filename: str) -> None:
-    """Delete a direct upload whose file was refused."""
+    """Delete a direct upload whose file was rejected."""
     await scope.runtime.write([], [await _require_pending_upload(scope.runtime, upload_filename)])
 
 
@@ -447,7 +446,7 @@ async def _require_pending_upload(runtime: Runtime, name: str) -> PendingUpload:
 
 @operation("DELETE", "/attachments/{upload_filename}")
 async def delete_attachment(scope: UserScope, upload_filename: str) -> None:
-    """Delete an upload that no message has."""
+    """Delete an upload that is not attached to a message."""
     pending = await scope.runtime.metadata.upload(upload_filename)
     if pending is None or pending.user_id != scope.caller.user_id:
         raise ApiError(UNKNOWN_UPLOAD)
@@ -456,7 +455,7 @@ async def delete_attachment(scope: UserScope, upload_filename: str) -> None:
 
 @operation("POST", "/attachments/refresh-urls", rate=Rate(20, per=10))
 async def refresh_attachment_urls(scope: UserScope, body: RefreshUrls) -> RefreshedUrls:
-    """Sign new addresses for files that the caller may see."""
+    """Return freshly signed URLs for attachments that the caller can see."""
     return RefreshedUrls(
         refreshed_urls=[
             RefreshedUrl(original=url, refreshed=await _refresh_url(scope, url))
@@ -500,7 +499,7 @@ async def can_view_file(scope: Scope, file: StoredFile) -> bool:
     if file.scheduled_id is not None and file.message_id is None and file.user_id != caller_id:
         return False  # Its message is not sent yet.
     key = await runtime.aggregate_id_of(file.channel_id)
-    # This may be a copy of an aggregate that another process owns. It is only read.
+    # This may be a replica, which is fine for reading.
     snapshot = None if key is None else (await runtime.load_aggregate(key)).snapshot
     if snapshot is None:
         return False

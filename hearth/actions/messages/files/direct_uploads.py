@@ -1,7 +1,7 @@
-"""Takes in the files that clients have sent straight to the bucket.
+"""Ingests files that clients uploaded directly to the bucket.
 
-Such a file is only a client's claim. The server reads it and receives it like any other upload, and
-messages get the result. The client's object is never served, so later changes to it do nothing.
+These objects are untrusted. The server downloads each one and processes it like a regular upload.
+The client's object is never served, so overwriting it later has no effect.
 """
 
 import asyncio
@@ -28,7 +28,7 @@ logger = logging.getLogger(__name__)
 
 
 async def ingest_referenced_uploads(runtime: Runtime, user_id: int, body: object) -> None:
-    """Take in the user's direct uploads that the `attachments` of a request name."""
+    """Ingest the user's direct uploads that a request's `attachments` refer to."""
     message = getattr(body, "message", None) or body  # A post has its files in its first message.
     requests: list[object] = getattr(message, "attachments", None) or []
     for request in requests[:MAX_ATTACHMENTS]:
@@ -36,15 +36,15 @@ async def ingest_referenced_uploads(runtime: Runtime, user_id: int, body: object
             try:
                 await ingest_upload(runtime, request.uploaded_filename, user_id)
             except ApiError as exc:
-                # The operation says which file it lacks, unless it repeats an earlier message.
+                # The operation reports the missing file, unless the request is a duplicate.
                 if exc.error is not UNKNOWN_UPLOAD:
                     raise
 
 
 async def ingest_upload(runtime: Runtime, name: str, user_id: int | None = None) -> None:
-    """Make a direct upload ready for its message, unless it is. Refuse if its bytes are missing.
+    """Ingest a direct upload, if not done yet. Raise if its object is missing.
 
-    With `user_id`, the uploads of others count as missing.
+    With `user_id`, other users' uploads count as missing.
     """
     direct = runtime.files.presigner
     pending = await runtime.metadata.upload(name) if name.startswith(DIRECT_UPLOAD_PREFIX) else None
@@ -52,7 +52,7 @@ async def ingest_upload(runtime: Runtime, name: str, user_id: int | None = None)
         raise ApiError(UNKNOWN_UPLOAD)
     if pending.blob is not None:
         return
-    # One task for all callers, which outlasts them: small requests must not repeat a large read.
+    # Callers share one shielded task, so cheap requests cannot trigger repeated large downloads.
     task = runtime.files.ingest_tasks.get(name)
     if task is None:
         task = runtime.tasks.start(_ingest(runtime, direct, pending), name="direct-upload")
@@ -65,7 +65,7 @@ async def ingest_upload(runtime: Runtime, name: str, user_id: int | None = None)
 async def _ingest(
     runtime: Runtime, direct: DirectTransfer, pending: PendingUpload
 ) -> ApiError | None:
-    """Store the file, and delete the client's object. Return the refusal if there is one."""
+    """Store the file, and delete the client's object. Return the error if there is one."""
 
     async def read(check: PermissionCheck) -> RequestContent:
         return RequestContent(uploads=(await _download_upload(runtime, direct, pending),))
@@ -79,7 +79,7 @@ async def _ingest(
         if exc.error is UNKNOWN_UPLOAD or status == 429 or status >= 500:
             return exc  # Another attempt can succeed.
         outcome = exc
-        # Its bytes were counted once, so the client must not send others to the same address.
+        # The quota was charged only once, so the upload URL must not be reusable.
         with suppress(ApiError):
             upload_params = {"user_id": pending.user_id, "upload_filename": pending.name}
             await dispatch(runtime, OPERATIONS["forget_upload"], SYSTEM, upload_params)
@@ -108,12 +108,12 @@ async def _download_upload(
 
 
 async def collect_direct_uploads(runtime: Runtime) -> int:
-    """Delete the objects of clients that no upload waits for; return their number."""
+    """Delete bucket objects that have no pending upload, and return the count."""
     direct, deleted = runtime.files.presigner, 0
     if direct is not None:
         async for name in direct.names():
             if name.startswith(DIRECT_UPLOAD_PREFIX):
-                # An upload has its row before a client gets its address.
+                # The row is written before the client gets the upload URL.
                 pending = await runtime.metadata.upload(name)
                 if pending is None or pending.blob is not None:
                     await direct.delete(name)

@@ -1,4 +1,4 @@
-"""Deletes uploads without a message, and blobs that nothing refers to."""
+"""Garbage collection of unattached uploads and unreferenced blobs."""
 
 import logging
 
@@ -9,24 +9,23 @@ from hearth.runtime.runtime import Runtime
 logger = logging.getLogger(__name__)
 
 BLOB_GRACE_S = 6 * 3600.0
-"""Minimum age of a blob before it is deleted. Something new may be about to refer to it."""
+"""Protects new blobs whose references have not been written yet."""
 
 
 IMAGE_CACHE_TTL_S = 7 * 86_400.0
-"""Time that a resized image stays in the cache after its last use."""
+"""Measured from a resized image's last use."""
 
 
 UPLOAD_TTL_S = 86_400.0
-"""Time that an upload stays without a message."""
 
 _BATCH_SIZE = 200
 
 
 async def collect_files(runtime: Runtime) -> int:
-    """Delete uploads that no message has; return their number.
+    """Delete expired unattached uploads, and return the count.
 
-    Files that were sent with a message are checked only if the journal was followed to its end.
-    Before that, their message may just not have been seen.
+    Attachments are collected only when the journal consumer has caught up, because until then they
+    can look unattached.
     """
     before_ms = runtime.wall_ms() - int(UPLOAD_TTL_S * 1000)
     deleted = 0
@@ -44,10 +43,9 @@ async def collect_files(runtime: Runtime) -> int:
 
 
 async def collect_blobs(runtime: Runtime) -> int:
-    """Delete unused blobs and old variants of images; return the number of blobs.
+    """Delete unreferenced blobs and stale image variants, and return the blob count.
 
-    A blob that is stored or touched again in the meantime counts as new and stays
-    (`core.ports.blobs`).
+    A blob that is stored or touched concurrently survives (see `BlobStore`).
     """
     cutoff = runtime.clock.wall() - BLOB_GRACE_S
     deleted = 0

@@ -1,4 +1,4 @@
-"""Voice messages: one sound with its length and waveform (reference, "Voice messages")."""
+"""Voice messages: one audio file with a duration and a waveform."""
 
 import binascii
 from base64 import b64decode
@@ -25,9 +25,9 @@ _FLAG = MessageFlag.IS_VOICE_MESSAGE
 def validate_voice_message(
     scope: ChannelScope, body: MessageCreateForm
 ) -> AttachmentRequest | None:
-    """Return the description of a voice message's sound, or None for other messages.
+    """Return a voice message's attachment request, or None for other messages.
 
-    Refuses voice messages with other content, or without length and waveform.
+    Rejects additional content, and a missing duration or waveform.
     """
     if not (body.flags or 0) & _FLAG:
         return None
@@ -51,7 +51,7 @@ def validate_voice_message(
 def with_waveform(
     request: AttachmentRequest, attachments: Sequence[Attachment]
 ) -> tuple[Attachment, ...]:
-    """Return the attachment of a voice message with its length and waveform; refuse other files."""
+    """Return the attachment of a voice message with its length and waveform; reject other files."""
     (sound,) = attachments
     if not (sound.content_type or "").startswith("audio/"):
         raise ApiError(VOICE_MESSAGE_WITHOUT_SOUND)
@@ -60,13 +60,13 @@ def with_waveform(
 
 
 def reject_voice_message_edit(message: Message) -> None:
-    """Refuse an edit if the message is a voice message."""
+    """Reject an edit if the message is a voice message."""
     if message.flags & _FLAG:
         raise ApiError(VOICE_MESSAGE_STAYS)
 
 
 def is_waveform(text: object) -> bool:
-    """Return whether a text is the waveform of a voice message, in base64."""
+    """Return whether a string is the waveform of a voice message, in base64."""
     try:
         return isinstance(text, str) and 0 < len(b64decode(text, validate=True)) <= 256
     except (binascii.Error, ValueError):

@@ -106,7 +106,7 @@ async def create_gif_upload(scope: MessageScope, body: GifSource) -> GifUploadOb
     """Copy a GIF that the caller can see into a new upload, under the usual upload limits."""
     runtime, user_id = scope.runtime, scope.caller.user_id
     file = await _media_file(scope, body.src)
-    # Bots may lack access to message content, so only people copy files by their ID.
+    # Bots may lack the message content intent, so they cannot copy files by ID.
     if file is None or scope.caller.kind != "user":
         raise ApiError(UNKNOWN_GIF)
     try:

@@ -9,7 +9,7 @@ from hearth.core.messages.previews.embeds import LinkPreview
 from hearth.runtime.runtime import Runtime
 
 CACHE_TTL_S = 3 * 3600
-"""Must be shorter than `collection.GRACE_S`, after which the blob may be gone."""
+"""Must be shorter than `BLOB_GRACE_S`, after which the blob may be collected."""
 
 RETRY_AFTER_S = 30
 MAX_CACHED = 2000
@@ -23,7 +23,6 @@ class CachingGifProxy:
         self._downloads: dict[str, tuple[float, asyncio.Task[LinkPreview | None]]] = {}
 
     async def fetch(self, url: str, user_id: int | None) -> Attachment | None:
-        """See the port."""
         runtime, now = self._runtime, self._runtime.clock.now()
         expires, download = self._downloads.get(url, (0.0, None))
         if download is None or now >= expires:

@@ -1,4 +1,4 @@
-"""Checks the poll of a new message, and notes when it ends."""
+"""Validating a new poll and scheduling its end."""
 
 from hearth.actions.messages.reactions import usable_emoji
 from hearth.core.errors import POLL_STAYS, UNKNOWN_EMOJI, ApiError, invalid_form
@@ -22,7 +22,7 @@ HOUR_MS = 3_600_000
 
 
 async def compose_poll(scope: ChannelScope, form: PollCreate) -> Poll:
-    """Return the poll that a request describes; refuse emojis that the caller cannot use."""
+    """Return the poll that a request describes; reject emojis that the caller cannot use."""
     scope.require(P.SEND_POLLS)
     answers: list[PollAnswer] = []
     problems: list[FormProblem] = []
@@ -46,7 +46,7 @@ async def compose_poll(scope: ChannelScope, form: PollCreate) -> Poll:
 
 
 async def poll_from_edit(scope: ChannelScope, before: Message, body: MessageFields) -> Poll | None:
-    """Return the poll that an edit adds, and note its end. Only a deferred answer can get one."""
+    """Return and schedule the poll that an edit adds. Only a deferred response can gain one."""
     if not isinstance(body, FieldsWithPoll) or body.poll is None:
         return None
     if not before.flags & MessageFlag.LOADING:
@@ -58,7 +58,7 @@ async def poll_from_edit(scope: ChannelScope, before: Message, body: MessageFiel
 
 
 async def _resolve_emoji(scope: ChannelScope, requested: PollEmoji) -> ReactionEmoji | None:
-    """Return an emoji that the caller can use here. Callers with a token get the guild's only."""
+    """Return an emoji that the caller may use. Webhooks cannot use external emojis."""
     if not requested.id:
         name = normalize_emoji(requested.name or "")
         return None if name is None else ReactionEmoji(None, name)
@@ -74,13 +74,12 @@ async def _resolve_emoji(scope: ChannelScope, requested: PollEmoji) -> ReactionE
 
 
 def reject_ephemeral_poll(flags: int) -> None:
-    """Refuse a poll in a message with these flags if only one person would see it."""
     if flags & MessageFlag.EPHEMERAL:
         text = "An ephemeral message cannot have a poll."
         raise invalid_form((("poll",), "POLL_EPHEMERAL", text))
 
 
 async def schedule_poll_end(runtime: Runtime, message: Message, ends_at_ms: int) -> None:
-    """Store when the poll of a message ends. Call this first: a row without a poll is harmless."""
+    """Schedule a poll's end. Call this before posting, because an orphaned row is harmless."""
     row = OpenPoll(message_id=message.id, channel_id=message.channel_id, ends_at_ms=ends_at_ms)
     await runtime.write([row])

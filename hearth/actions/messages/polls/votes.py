@@ -1,4 +1,4 @@
-"""Votes in polls, and their end by time or by the author (Discord reference, "Poll resource")."""
+"""Voting in polls and ending them (Discord reference, "Poll resource")."""
 
 import asyncio
 import logging
@@ -53,17 +53,16 @@ logger = logging.getLogger(__name__)
 PATH = "/channels/{channel_id}/polls/{message_id}"
 
 CHECK_INTERVAL_S = 30.0
-"""Maximum pause between two looks for polls to end. No poll is open for less than an hour."""
+"""Short enough, because every poll runs for at least an hour."""
 
 DELETED_POLL_RETRY_MS = 600_000
-"""Time after which a deleted poll that can be restored is tried again."""
+"""How often to recheck a deleted poll that could still be restored."""
 
 BATCH_SIZE = 100
-"""Maximum polls that one look ends."""
 
 
 def _require_poll(scope: ChannelScope, message_id: int) -> tuple[Message, Poll]:
-    """Return a message and its poll; refuse a message without one."""
+    """Return a message and its poll; reject a message without one."""
     message = require_message(scope, message_id)
     if message.poll is None:
         raise ApiError(NOT_A_POLL)
@@ -75,12 +74,12 @@ def _require_poll(scope: ChannelScope, message_id: int) -> tuple[Message, Poll]:
 
 @operation("PUT", f"{PATH}/answers/@me", needs=P.READ_MESSAGE_HISTORY, rate=Rate(5, per=5))
 async def create_poll_vote(scope: MessageScope, message_id: int, body: PollVoteForm) -> None:
-    """Replace your votes in a poll. An empty list takes them back. Bots cannot vote."""
+    """Replace your votes in a poll. An empty list removes them. Bots cannot vote."""
     if scope.caller.kind != "user" or scope.member is None:
         raise ApiError(USERS_ONLY)
     scope.require_unarchived()
     require_unlocked(scope)
-    # The votes of one person run one after the other. Otherwise, two could choose two answers.
+    # Serialize each user's votes, or concurrent requests could bypass single choice.
     key = b"vote %d %d" % (message_id, scope.caller.user_id)
     while (other := scope.aggregate.call_state.inflight.get(key)) is not None:
         await asyncio.wait([other])
@@ -101,7 +100,7 @@ async def _vote(scope: ChannelScope, message_id: int, chosen: list[int]) -> None
         raise ApiError(POLL_EXPIRED)
     _check_choice(poll, chosen)
     _, before = poll_votes(poll, attached.get(message_id))
-    # New marks come first. If disk space is low, they are refused, and the earlier vote stays.
+    # Add before removing: on a full disk the addition fails and the old vote survives.
     changes = [
         *((EntryKind.MARK, PollVoteAdd, id) for id in sorted({*chosen}) if id not in before),
         *((EntryKind.UNMARK, PollVoteRemove, id) for id in before if id not in chosen),
@@ -143,7 +142,7 @@ def _check_choice(poll: Poll, chosen: list[int]) -> None:
 async def get_answer_voters(
     scope: MessageScope, message_id: int, answer_id: int, query: VotersQuery
 ) -> VotersObject:
-    """The users who voted for an answer, by ID."""
+    """List the users who voted for an answer, ordered by ID."""
     runtime = scope.runtime
     _require_poll(scope, message_id)
     users = await runtime.log.mark_users(
@@ -153,7 +152,7 @@ async def get_answer_voters(
     return VotersObject([user_json(runtime.user(user_id)) for user_id in users])
 
 
-# The end
+# Ending polls
 
 
 @operation("POST", f"{PATH}/expire", rate=Rate(5, per=5), commits=True)
@@ -172,12 +171,12 @@ async def poll_expire(scope: MessageScope, message_id: int) -> MessageObject:
 
 @operation(name="end_poll", commits=True)
 async def end_poll(scope: ChannelScope, message_id: int) -> None:
-    """End a poll whose time has come, or finish an end that a crash has interrupted."""
+    """End an expired poll, or resume ending it after a crash."""
     await _finalize_poll(scope, message_id)
 
 
 async def _finalize_poll(scope: ChannelScope, message_id: int) -> None:
-    """Count a poll and announce its result. Steps that are done already are skipped."""
+    """Tally a poll and announce the result. Idempotent."""
     runtime = scope.runtime
     message, poll = _require_poll(scope, message_id)
     if poll.counts is None:
@@ -215,7 +214,7 @@ async def _is_sanctioned(scope: ChannelScope, author_id: int) -> bool:
 
 
 async def _tally_votes(scope: ChannelScope, message_id: int) -> tuple[Message, Poll]:
-    """Close a poll, store its final counts in the record, and tell its readers."""
+    """Close a poll, store its final counts, and publish the update."""
     runtime = scope.runtime
     message, poll = _require_poll(scope, message_id)
     closed = replace(poll, ends_at_ms=min(poll.ends_at_ms, runtime.wall_ms()))
@@ -234,7 +233,7 @@ async def _tally_votes(scope: ChannelScope, message_id: int) -> tuple[Message, P
 
 
 async def run_poll_expiry(runtime: Runtime) -> None:
-    """End each poll at its time, until cancelled."""
+    """End polls as they expire, until canceled."""
     while True:
         delay_s = CHECK_INTERVAL_S
         try:
@@ -247,7 +246,7 @@ async def run_poll_expiry(runtime: Runtime) -> None:
 
 
 async def end_due_polls(runtime: Runtime) -> float:
-    """End the polls whose time has come; return the seconds until the next look."""
+    """End expired polls, and return the seconds until the next check."""
     polls = await runtime.metadata.open_polls(BATCH_SIZE)
     for poll in polls:
         if (remaining_ms := poll.ends_at_ms - runtime.wall_ms()) > 0:

@@ -1,4 +1,4 @@
-"""Reads the page behind a link, and stores its image and video."""
+"""Fetches a linked page, and stores its image and video."""
 
 import asyncio
 import logging
@@ -27,7 +27,7 @@ from hearth.runtime.runtime import Runtime
 logger = logging.getLogger(__name__)
 
 MAX_PAGE_BYTES = 1 << 20
-"""Maximum bytes that are read of a page. Title and image stand at its beginning."""
+"""Enough for the metadata, which is at the start of a page."""
 
 VIDEO_TIMEOUT_S = 15.0
 
@@ -35,10 +35,9 @@ MAX_LOOP_MS = 30_000
 """Maximum length of a video that counts as a GIF because its poster is animated."""
 
 MAX_IMAGE_SIDE = 800
-"""Maximum width and height of the image of a page, in pixels. It is stored in this size."""
+"""Preview images are downscaled to this size, in pixels."""
 
 MAX_CONCURRENT_FETCHES = 16
-"""Maximum pages that are read at the same time."""
 
 _HTML_TYPES = ("text/html", "application/xhtml+xml")
 _BODY = re.compile(rb"<body[\s>]", re.IGNORECASE)
@@ -57,10 +56,10 @@ _FETCH_ERRORS = (
 
 
 class PreviewFetcher:
-    """Reads pages through `web`, with the files and images of `runtime`.
+    """Fetches link previews.
 
-    A `strict` reader raises `FetchConnectionError` and `StorageFullError`, because another machine
-    may succeed.
+    With `strict`, it raises `FetchConnectionError` and `StorageFullError`, because another node may
+    succeed.
     """
 
     def __init__(self, runtime: Runtime, web: WebFetcher, *, strict: bool = False) -> None:
@@ -68,10 +67,10 @@ class PreviewFetcher:
         self._web = web
         self._fetch_slots = asyncio.Semaphore(MAX_CONCURRENT_FETCHES)
         self._decode_slot = asyncio.Semaphore(1)
-        """Leaves a process that reads images to the uploads of people."""
+        """Keeps an image worker free for user uploads."""
 
     async def fetch(self, url: str) -> LinkPreview | None:
-        """Return the preview of a page, or None if it has nothing to show."""
+        """Return a page's preview, or None if it has nothing to show."""
         try:
             async with self._fetch_slots:
                 return await self._fetch_page(url)
@@ -127,7 +126,7 @@ class PreviewFetcher:
             return None
 
     async def _fetch_image(self, page: PageMetadata) -> Attachment:
-        """Store the image of a page: an animation whole, and others in the size that is shown."""
+        """Store a page's image. Still images are downscaled; animations are not."""
         async with self._web.get(page.picture) as response:
             may_animate = _media_type(response) in ("image/gif", "image/webp", "image/apng")
             image = await self._store_image(response.chunks, small=not may_animate)
@@ -190,7 +189,7 @@ def _embed_type(
 
 
 async def _read_html_head(chunks: AsyncIterator[bytes]) -> bytes:
-    """Return the beginning of a page, up to its `<body>` if that comes early enough."""
+    """Return a page's beginning, up to its `<body>` if that comes early enough."""
     data = bytearray()
     async for chunk in chunks:
         start = max(len(data) - 6, 0)

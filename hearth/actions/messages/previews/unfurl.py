@@ -1,7 +1,7 @@
-"""Adds link previews and copies of embed images to stored messages, in the background.
+"""Adds link previews and copies of embed images to messages in the background.
 
-The server reads each page once, and readers get everything from the server. A preview that fails or
-is lost in a crash is not made up for: the link still works.
+The server fetches each page once, so clients never contact the linked site. Previews are best
+effort: they are not retried after a failure or a crash.
 """
 
 import asyncio
@@ -41,16 +41,14 @@ from hearth.runtime.scopes import ChannelScope
 logger = logging.getLogger(__name__)
 
 MAX_PENDING_MESSAGES = 100
-"""Maximum messages that wait for previews, for each node that reads. Further ones get none."""
+"""Per node. Messages beyond this backlog get no previews."""
 
 CACHE_TTL_S, FAILURE_TTL_S = 1800.0, 120.0
-"""Time for which the preview of a page is used again, and for which a failed page is left alone."""
+"""How long successful and failed fetches are cached."""
 
 MAX_CACHED_PAGES = 1000
-"""Maximum pages whose previews are remembered."""
 
 HOURLY_FETCHES_PER_USER, HOURLY_FETCHES_PER_HOST = 120, 600
-"""Maximum pages that are read in an hour for one author, and from one host."""
 
 _DISCORD_CHANNEL_URL = re.compile(r"https://(\w+\.)?discord(app)?\.com/channels/")
 
@@ -69,9 +67,9 @@ def _text_only(previews: list[LinkPreview]) -> list[LinkPreview]:
 
 
 class LinkUnfurler:
-    """Reads the pages behind links.
+    """Unfurls links.
 
-    One for each process; `enqueue` is `Runtime.messages.preview_links`.
+    There is one per process, and `enqueue` is `Runtime.messages.preview_links`.
     """
 
     def __init__(self, runtime: Runtime, reader: PreviewFetcher) -> None:
@@ -80,10 +78,10 @@ class LinkUnfurler:
         self.pending = 0
         """Messages whose links are being read."""
         self._cache: dict[str, tuple[float, asyncio.Task[LinkPreview | None]]] = {}
-        """Pages by their URL, each with the time at which it is read again."""
+        """Expiry time and fetch task by URL."""
 
     def enqueue(self, aggregate: Aggregate, message: Message) -> None:
-        """Start to read the links and embed images that a message lacks. Returns at once."""
+        """Start fetching a message's missing previews and embed images in the background."""
         urls = [url for url in missing_previews(message) if not self._is_internal_url(url)]
         image_urls = [url for url in missing_images(message) if not self._is_internal_url(url)]
         if not (urls or image_urls) or self._is_full() or not self._can_embed(aggregate, message):
@@ -93,7 +91,7 @@ class LinkUnfurler:
         self._runtime.tasks.start(work, name=f"previews-{message.id}")
 
     async def fetch_image(self, url: str, author_id: int) -> bytes | None:
-        """Return the blob of the image at a URL, or None. This is `Webhooks.download`."""
+        """Return the blob hash of the image at a URL, or None. Used for webhook avatars."""
         if url_problem(url, LINK_SCHEMES) or self._is_internal_url(url) or self._is_full():
             return None
         preview = await self._get_preview(url, author_id)
@@ -103,7 +101,7 @@ class LinkUnfurler:
         return self.pending >= MAX_PENDING_MESSAGES * self._runtime.job_dispatcher.node_count()
 
     def _is_internal_url(self, url: str) -> bool:
-        """Return whether a link leads to a place in Hearth. The client shows these as cards."""
+        """Return whether a link points into Hearth. The client renders these itself."""
         return (
             url.startswith(self._runtime.settings.origin + "/")
             or _DISCORD_CHANNEL_URL.match(url) is not None
@@ -185,14 +183,14 @@ class LinkUnfurler:
     async def _update_message(
         self, message: Message, previews: list[LinkPreview], images: _Images
     ) -> Message:
-        """Edit a message as the server, without a mark for readers; return it as it is now."""
+        """Update a message without marking it as edited, and return the result."""
         runtime, params = self._runtime, {"channel_id": message.channel_id}
         aggregate = await runtime.load_aggregate(await ChannelScope.locate(runtime, SYSTEM, params))
         scope = ChannelScope(runtime, aggregate, SYSTEM, params)
         scope.authorize()
         before = require_message(scope, message.id)
         await load_message_users(runtime, [before, get_referenced_message(scope, before)])
-        # Read the message again, because of other edits. Nothing awaits from here to `post`.
+        # Reload in case of a concurrent edit. Do not await between here and the append.
         before = require_message(scope, message.id)
         after = add_image_copies(with_previews(before, previews), images)
         if after != before:
@@ -211,9 +209,9 @@ class LinkUnfurler:
         return LinkPreview(preview.embed, image, video)
 
     async def _get_preview(self, link: str, author_id: int) -> LinkPreview | None:
-        """Return the preview of a link, from memory if its page was read a short time ago."""
+        """Return a link's preview, from the cache if possible."""
         try:
-            url = urldefrag(link).url  # Links to places in one page share its request.
+            url = urldefrag(link).url  # Links that differ only by fragment share a request.
         except ValueError:
             return None  # The text only looks like a link.
         preview = await self._fetch_cached(url, author_id)

@@ -35,8 +35,9 @@ class LoginAttempt:
             )
 
     def succeed(self) -> None:
-        """Forget the failures of the name, but not earlier ones of the address. Otherwise,
-        attackers could reset the count of their address by logging in to their own accounts.
+        """Reset the name's failures, but refund only this attempt for the IP address.
+
+        Otherwise an attacker could reset the address's count by logging in to their own account.
         """
         (name, _), *address = self._keys
         self._failures.reset(name)

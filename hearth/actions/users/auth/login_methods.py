@@ -1,4 +1,4 @@
-"""The ways in which a person can log in: password, passkeys and providers. One always stays."""
+"""A user's login methods: password, passkeys and SSO. The last one cannot be removed."""
 
 from msgspec import UNSET
 
@@ -18,7 +18,7 @@ from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import HumanScope
 
 MAX_LISTED_RESETS = 20
-"""Maximum password links from operators that a person is shown, the newest first."""
+"""How many operator-created reset links a user is shown."""
 
 
 @operation("GET", "/users/@me/ways-in", name="get_ways_in")
@@ -28,7 +28,7 @@ async def get_login_methods(scope: HumanScope) -> LoginMethodsObject:
 
 
 async def load_login_methods(runtime: Runtime, user_id: int) -> LoginMethodsObject:
-    """Return the ways in which a person can log in, and those that no longer work."""
+    """Return a user's login methods, including those that no longer work."""
     metadata, domain = runtime.metadata, passkey_domain(runtime)
     credential = await metadata.credential(user_id)
     resets = await metadata.console_resets(user_id, MAX_LISTED_RESETS)
@@ -45,9 +45,9 @@ async def load_login_methods(runtime: Runtime, user_id: int) -> LoginMethodsObje
 
 
 async def require_other_login_method(runtime: Runtime, user_id: int, without: int) -> None:
-    """Refuse to remove a passkey or identity, by its ID, unless another way works.
+    """Raise unless a working login method remains after removing the one with ID `without`.
 
-    The caller must hold the lock of the user's aggregate.
+    The caller must hold the user's lock.
     """
     methods = await load_login_methods(runtime, user_id)
     working = {passkey.id for passkey in methods.passkeys if passkey.usable}

@@ -1,4 +1,4 @@
-"""The second factor: an authenticator and backup codes (discord-userdoccers)."""
+"""Two-factor authentication with TOTP and backup codes (discord-userdoccers)."""
 
 import asyncio
 import secrets
@@ -59,7 +59,7 @@ BACKUP_CODE_ALPHABET = "abcdefghjkmnpqrstuvwxyz23456789"
 
 @operation("POST", "/users/@me/mfa/totp/qr", rate=Rate(10, per=60))
 async def draw_totp_secret(scope: HumanScope, body: TotpQrForm) -> TotpQr:
-    """Return the QR code that gives a secret to an authenticator. Nothing is stored."""
+    """Return the QR code for setting up an authenticator app. Nothing is stored."""
     runtime, caller_id = scope.runtime, scope.caller.user_id
     await runtime.load_users([caller_id])
     secret = b32encode(_parse_secret(body.secret)).decode().rstrip("=")
@@ -144,7 +144,10 @@ async def regenerate_backup_codes(scope: HumanScope, body: BackupCodesForm) -> B
 
 @operation("POST", "/guilds/{guild_id}/mfa", commits=True)
 async def set_guild_mfa_level(scope: GuildScope, body: MfaLevelPut) -> MfaLevelObject:
-    """Decide whether moderators need a second factor. Only the owner can, with a second factor."""
+    """Set whether moderators need two-factor authentication.
+
+    Only the owner, who must have it on.
+    """
     guild = scope.guild
     if scope.member is not None and scope.member.user_id != guild.owner_id:
         raise ApiError(MISSING_PERMISSIONS)

@@ -1,6 +1,6 @@
-"""The rules of WebAuthn: where passkeys work, the options for browsers, and checks of answers.
+"""WebAuthn: the relying party, browser options and response verification.
 
-The library `webauthn` takes 0.3 s to load, so the two checks import it. Run them in a thread.
+Importing `webauthn` takes 0.3 s, so the verify functions import it lazily. Run them in a thread.
 """
 
 import json
@@ -15,21 +15,20 @@ from hearth.core.users.auth.login_methods import Passkey, base64url
 from hearth.core.users.models import User
 
 CHALLENGE_TTL_S = 300
-"""Time in which a passkey must answer a challenge."""
 
 ALGORITHMS = -7, -8, -257
-"""ES256, EdDSA and RS256, by their numbers in COSE."""
+"""The COSE identifiers of ES256, EdDSA and RS256."""
 
 MAX_ID_BYTES = 1023
-"""Maximum length of the ID of a credential, as the standard has it."""
+"""The specification's limit for a credential ID."""
 
 
 class InvalidCredentialError(Exception):
-    """The answer is malformed, or belongs to another challenge, site or key."""
+    """The response is malformed, or is for another challenge, origin or key."""
 
 
 class RelyingParty(NamedTuple):
-    """The place where the passkeys of a server work, in the form that browsers report."""
+    """The server's origin and domain, as browsers report them."""
 
     origin: str
     domain: str
@@ -44,9 +43,9 @@ class RegisteredKey(NamedTuple):
 
 
 def relying_party(origin: str) -> RelyingParty | None:
-    """Return the site of a server at `origin`, or None if browsers have no passkeys there.
+    """Return the relying party for `origin`, or None if passkeys cannot work there.
 
-    Browsers need a domain with HTTPS, or localhost. A server on this machine has that name too.
+    Browsers require HTTPS with a domain, or localhost. Loopback addresses map to localhost.
     """
     try:
         url = URL(origin)
@@ -114,7 +113,7 @@ def _user_handle(user_id: int) -> bytes:
 
 
 def parse_credential_id(response: str) -> bytes:
-    """Return the ID of the passkey that an answer names. Raises `InvalidCredentialError`."""
+    """Return the credential ID in a response. Raises `InvalidCredentialError`."""
     try:
         return urlsafe_b64decode(json.loads(response)["rawId"] + "==")
     except (ValueError, TypeError, KeyError, RecursionError) as error:
@@ -135,7 +134,7 @@ def verify_registration(site: RelyingParty, challenge: bytes, response: str) -> 
             require_user_verification=True,
             supported_pub_key_algs=[COSEAlgorithmIdentifier(algorithm) for algorithm in ALGORITHMS],
         )
-    except Exception as error:  # For malformed input, the library passes on errors of its parsers.
+    except Exception as error:  # The library leaks its parsers' exceptions for malformed input.
         raise InvalidCredentialError from error
     if len(verified.credential_id) > MAX_ID_BYTES:
         raise InvalidCredentialError
@@ -145,10 +144,7 @@ def verify_registration(site: RelyingParty, challenge: bytes, response: str) -> 
 
 
 def verify_assertion(site: RelyingParty, challenge: bytes, response: str, passkey: Passkey) -> int:
-    """Return the new count of a passkey that has signed a challenge.
-
-    Raises `InvalidCredentialError`.
-    """
+    """Verify an assertion and return the new signature count. Raises `InvalidCredentialError`."""
     from webauthn import verify_authentication_response
     from webauthn.helpers import parse_authentication_credential_json
 

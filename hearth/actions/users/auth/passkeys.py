@@ -44,12 +44,11 @@ from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import HumanScope, PublicScope, Scope, SystemUserScope
 
 MAX_PASSKEYS = 20
-"""Maximum passkeys per person."""
+"""Maximum passkeys per user."""
 
 CHALLENGE_BYTES = 32
 
 LOGIN_PURPOSE, REGISTER_PURPOSE, PROOF_PURPOSE = "passkey login", "passkey new", "passkey proof"
-"""The uses of tickets."""
 
 PASSKEYS_PATH = "/users/@me/mfa/webauthn/credentials"
 
@@ -59,26 +58,26 @@ PASSKEYS_PATH = "/users/@me/mfa/webauthn/credentials"
 
 @operation("POST", "/auth/passwordless/start")
 async def start_passkey_login(scope: PublicScope) -> ChallengeObject:
-    """Return a challenge that any passkey of this server can answer."""
+    """Return a challenge for logging in with a passkey."""
     return _issue_challenge(scope.runtime, LOGIN_PURPOSE)
 
 
 @operation("POST", "/auth/conditional/start")
 async def start_passkey_autofill(scope: PublicScope) -> ChallengeObject:
-    """Return the same kind of challenge, for clients that offer passkeys in the name field."""
+    """Return a challenge for passkey autofill in the username field."""
     return _issue_challenge(scope.runtime, LOGIN_PURPOSE)
 
 
 @operation("POST", "/auth/conditional/finish")
 async def login_with_passkey(scope: PublicScope, body: PasskeyLogin) -> LoginObject:
-    """Log in with a passkey. The reply has a token, or a ticket for a second factor."""
+    """Log in with a passkey. The response includes a token, or a ticket for a second factor."""
     passkey, attempt = await _authenticate(scope, LOGIN_PURPOSE, body)
     return await complete_passwordless_login(scope, passkey, attempt, undelete=body.undelete)
 
 
 @operation("POST", "/users/@me/proofs/passkey/start")
 async def start_passkey_proof(scope: HumanScope) -> ChallengeObject:
-    """Return a challenge for the caller's passkeys, to get a proof in place of the password."""
+    """Return a challenge for reauthenticating with a passkey instead of the password."""
     passkeys = await scope.runtime.metadata.passkeys(scope.caller.user_id)
     return _issue_challenge(scope.runtime, tickets.session_purpose(scope, PROOF_PURPOSE), passkeys)
 
@@ -111,7 +110,7 @@ def _issue_challenge(
 async def _authenticate(
     scope: Scope, purpose: str, body: PasskeyAssertionForm, expected_user_id: int | None = None
 ) -> tuple[Passkey, LoginAttempt]:
-    """Return the passkey that has answered, and the attempt that counts it."""
+    """Verify an assertion, and return the passkey and its login attempt."""
     runtime = scope.runtime
     challenge = tickets.redeem(runtime, purpose, body.ticket, bytes)
     try:
@@ -130,7 +129,7 @@ async def _authenticate(
 
 @operation(name="use_passkey", commits=True)
 async def use_passkey(scope: SystemUserScope, body: PasskeyUse) -> None:
-    """Check the answer of a passkey. The aggregate's lock makes each challenge work only once."""
+    """Verify an assertion under the user's lock, which makes each challenge single-use."""
     runtime, user_id = scope.runtime, int(scope.params["user_id"])
     passkey = await runtime.metadata.passkey(body.credential_id)
     if passkey is None or passkey.user_id != user_id:
@@ -149,21 +148,22 @@ async def use_passkey(scope: SystemUserScope, body: PasskeyUse) -> None:
     await _save_passkey(runtime, used, body.challenge, used_challenges)
 
 
-# A person's passkeys
+# A user's passkeys
 
 
 @operation("GET", PASSKEYS_PATH)
 async def list_passkeys(scope: HumanScope) -> list[PasskeyObject]:
-    """Return the caller's passkeys, the oldest first."""
+    """Return the caller's passkeys, oldest first."""
     passkeys = await scope.runtime.metadata.passkeys(scope.caller.user_id)
     return [passkey_object(passkey, passkey_domain(scope.runtime)) for passkey in passkeys]
 
 
 @operation("POST", PASSKEYS_PATH, commits=True, rate=Rate(20, per=60))
 async def create_passkey(scope: HumanScope, body: PasskeyCreate) -> PasskeyCreated:
-    """Add a passkey in two calls. The first one has the password, and returns a challenge.
+    """Register a passkey in two calls.
 
-    The second one has the ticket of the challenge, the browser's answer and a name.
+    The first sends the password and returns a challenge. The second sends the challenge's ticket,
+    the browser's credential and a name.
     """
     runtime, caller_id = scope.runtime, scope.caller.user_id
     site, purpose = (
@@ -219,7 +219,7 @@ async def update_passkey(scope: HumanScope, passkey_id: int, body: PasskeyPatch)
 
 @operation("DELETE", PASSKEYS_PATH + "/{passkey_id}", commits=True)
 async def delete_passkey(scope: HumanScope, passkey_id: int, body: PasswordForm) -> None:
-    """Delete one of the caller's passkeys, unless it is their last way to log in."""
+    """Delete one of the caller's passkeys, unless it is their last login method."""
     passkey = await _require_own_passkey(scope, passkey_id)
     await reauthenticate(scope, body.password)
     await require_other_login_method(scope.runtime, scope.caller.user_id, passkey_id)
@@ -236,9 +236,9 @@ async def _require_own_passkey(scope: HumanScope, passkey_id: int) -> Passkey:
 async def _save_passkey(
     runtime: Runtime, passkey: Passkey, challenge: bytes, used_challenges: Sequence[UsedChallenge]
 ) -> None:
-    """Store a passkey with the challenge that it has answered, and delete expired challenges."""
+    """Store a passkey and its used challenge, and prune expired challenges."""
     now = runtime.wall_ms()
-    until = now + 2 * CHALLENGE_TTL_S * 1000  # The row outlives the ticket, because clocks differ.
+    until = now + 2 * CHALLENGE_TTL_S * 1000  # Outlive the ticket, to allow for clock skew.
     used = UsedChallenge(user_id=passkey.user_id, challenge=challenge, expires_at_ms=until)
     await runtime.write(
         [passkey, used], [row for row in used_challenges if row.expires_at_ms < now]

@@ -69,25 +69,25 @@ from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import PublicScope, SystemUserScope
 
 LINK_TTL_S = 24 * 3600
-"""Time for which a claim or reset link is valid."""
+"""How long a claim or reset link is valid."""
 
 EMAIL_RESET_KIND = "forgot"
 """The kind of reset links that are sent by email. They also need the second factor."""
 
 CREATOR_KIND = "maker"
-"""The kind of the rows that name the operator who made a reset link. Nobody can open them."""
+"""Link rows of this kind only record which operator created a reset link."""
 
 EMAIL_RESET_TTL_S = 3600
-"""Time for which a reset link in an email is valid."""
+"""How long a reset link in an email is valid."""
 
 MAX_RESETS_PER_EMAIL = 3
 """Maximum accounts with one address that get a reset link."""
 
 MAX_NAME_INPUT_LENGTH = 64
-"""Characters of a typed name that are read. A valid name has at most 32."""
+"""Longer input is truncated. A valid name has at most 32 characters."""
 
 FREE_ACCOUNTS_PER_IP = 5
-"""Accounts that one address can create without a wait."""
+"""Registrations allowed before backoff starts."""
 
 
 # One-time links
@@ -139,7 +139,7 @@ async def require_one_time_link(runtime: Runtime, code: str, *kinds: str) -> One
 
 
 async def emailed_reset_links(runtime: Runtime, user_id: int) -> list[OneTimeLink]:
-    """Return the reset links that were mailed to a person. A new address or password voids them."""
+    """Return the reset links that were mailed to a user. A new address or password voids them."""
     return [
         link
         for link in await runtime.metadata.one_time_links(EMAIL_RESET_KIND)
@@ -148,7 +148,7 @@ async def emailed_reset_links(runtime: Runtime, user_id: int) -> list[OneTimeLin
 
 
 async def password_reset_links(runtime: Runtime, user_id: int) -> list[OneTimeLink]:
-    """Return all links that set a person's password. A new password voids them."""
+    """Return all links that set a user's password. A new password voids them."""
     given = [
         link for link in await runtime.metadata.one_time_links("reset") if link.user_id == user_id
     ]
@@ -156,9 +156,9 @@ async def password_reset_links(runtime: Runtime, user_id: int) -> list[OneTimeLi
 
 
 async def links_created_by(runtime: Runtime, user_id: int) -> list[OneTimeLink]:
-    """Return the claim and reset links that a person made in the console, with their MAKER rows.
+    """Return the claim and reset links that a user created in the console, with creator rows.
 
-    A thief can have made them, so each step that ends the person's other sessions voids them.
+    An intruder may have created them, so revoking the user's other sessions also revokes these.
     """
     links = runtime.metadata.one_time_links
     created = [
@@ -181,7 +181,7 @@ def _hash_code(code: str) -> bytes:
 
 @operation("GET", "/auth/registration")
 async def get_registration(scope: PublicScope) -> RegistrationOptionsObject:
-    """Return who may create an account and how people log in, so that clients offer only that."""
+    """Return the registration mode and the available login methods."""
     runtime = scope.runtime
     site = relying_party(runtime.settings.origin)
     return RegistrationOptionsObject(
@@ -244,7 +244,7 @@ def _claim_entry(runtime: Runtime, user_id: int, creator_id: int | None) -> Oper
 
 
 async def _require_claim_link(runtime: Runtime, code: str) -> OneTimeLink:
-    """Return a claim link. One from the console works only while its maker is an operator."""
+    """Return a claim link. One from the console works only while its creator is an operator."""
     link = await require_one_time_link(runtime, code, "claim")
     if link.user_id is not None:
         creator = await runtime.metadata.account(link.user_id)
@@ -254,7 +254,7 @@ async def _require_claim_link(runtime: Runtime, code: str) -> OneTimeLink:
 
 
 async def require_registration_allowed(runtime: Runtime, mode: str, invite: str | None) -> None:
-    """Refuse a new account that the mode of registration forbids, or whose invite is invalid."""
+    """Reject a new account that the registration mode forbids, or whose invite is invalid."""
     if mode == "closed" or (mode == "invite" and invite is None):
         raise ApiError(REGISTRATION_CLOSED)
     if invite is not None:
@@ -264,7 +264,7 @@ async def require_registration_allowed(runtime: Runtime, mode: str, invite: str 
 async def new_user(
     runtime: Runtime, username: str, global_name: object, other: FormProblem | None = None
 ) -> User:
-    """Return a user who is not saved yet. Refuse an invalid name, and an `other` problem too."""
+    """Build an unsaved user. Username errors are reported together with the `other` problem."""
     name = usernames.normalize_username(username[:MAX_NAME_INPUT_LENGTH])
     problem = usernames.username_problem(name) or await _username_conflict(runtime, name)
     problems = [item for item in (problem, other) if item is not None]
@@ -293,7 +293,7 @@ async def complete_registration(
         entities.append(UserSetting(user_id=user.id, kind=JSON_SETTINGS, data=data))
     await save_account(runtime, entities, used)
     if invite is not None:
-        # A ticket of single sign-on is spent by storing a link, and other links by deleting them.
+        # An SSO ticket is consumed by storing a row, and other links by deleting theirs.
         spent = [row for row in store_only if isinstance(row, OneTimeLink)]
         scope.rollback.append(partial(runtime.write, used, [user, *spent]))
         who = Principal(kind="user", user_id=user.id)
@@ -304,7 +304,7 @@ async def complete_registration(
 
 
 def throttle_by_ip(scope: PublicScope, action: str = "register") -> None:
-    """Refuse an address that creates too many accounts, or tries too many links or names."""
+    """Reject an address that creates too many accounts, or tries too many links or names."""
     runtime, address = scope.runtime, request_info(scope, "address")
     if not address:
         return
@@ -318,7 +318,7 @@ def throttle_by_ip(scope: PublicScope, action: str = "register") -> None:
 
 
 async def require_username_available(runtime: Runtime, name: str, except_id: int = 0) -> None:
-    """Refuse a name that another user than `except_id` has, or that looks like such a name."""
+    """Reject a username that is taken by another user, or confusable with one that is."""
     if await _username_conflict(runtime, name, except_id) is not None:
         raise username_taken_error()
 
@@ -337,7 +337,7 @@ async def _username_conflict(runtime: Runtime, name: str, except_id: int = 0) ->
 async def save_account(
     runtime: Runtime, entities: list[Entity], delete: Sequence[OneTimeLink] = ()
 ) -> None:
-    """Save a new account. If two requests use one name or link, one of them is refused."""
+    """Save a new account. If two requests use one name or link, one of them is rejected."""
     user = entities[0]
     assert isinstance(user, User)
     try:
@@ -352,7 +352,7 @@ _USERNAME_TAKEN: FormProblem = (("username",), "USERNAME_ALREADY_TAKEN", "Userna
 
 
 def username_taken_error() -> ApiError:
-    """Return the refusal of a name that another user has."""
+    """Return the error for a name that another user has."""
     return invalid_form(_USERNAME_TAKEN)
 
 
@@ -366,10 +366,10 @@ def _clean_display_name(text: object) -> str | None:
 
 @operation("POST", "/auth/forgot")
 async def forgot_password(scope: PublicScope, body: ForgotPasswordForm) -> None:
-    """Send a reset link to the confirmed e-mail address of an account.
+    """Send a password reset link to an account's verified email address.
 
-    `login` is a username or an e-mail address. The answer and its delay are the same for unknown
-    ones. On a server without e-mail, the operator can create a reset link.
+    `login` is a username or an email address. Unknown accounts get the same response with the same
+    timing. On a server without email, the operator can create a reset link.
     """
     if not scope.runtime.email.is_enabled:
         raise email_disabled_error("login")
@@ -418,7 +418,7 @@ async def reset_password(scope: PublicScope, body: ResetPasswordForm) -> ResetOb
     """Set a new password with a reset link, and revoke all tokens of the account.
 
     A link from an email also needs a code if the account has a second factor. Without the code, the
-    reply asks for it.
+    response asks for it.
     """
     runtime = scope.runtime
     throttle_by_ip(scope)

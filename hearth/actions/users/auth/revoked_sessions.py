@@ -1,7 +1,7 @@
-"""Remembers login sessions that somebody ended, so that their devices delete unsent texts.
+"""Remembers revoked sessions, so that their devices know to delete unsent drafts.
 
-A server that has merely lost a session, such as after a restored backup, does not know it here. The
-device then keeps the texts for the next login.
+A session that was merely lost, for example by restoring a backup, is not recorded. Its device keeps
+the drafts for the next login.
 """
 
 import hashlib
@@ -16,14 +16,14 @@ from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import PublicScope
 
 REVOKED_LINK_KIND = "ended"
-"""The kind of the rows in the table of links. Their hash is that of the session's token."""
+"""Revocations are stored as link rows of this kind, keyed by token hash."""
 
 REVOCATION_TTL_MS = 180 * 86_400_000
-"""Time for which an ended session is remembered."""
+"""How long an ended session is remembered."""
 
 
 def revocation_rows(runtime: Runtime, tokens: Iterable[Token]) -> list[Entity]:
-    """Return what must be saved when somebody ends these sessions."""
+    """Return the rows that record these sessions as revoked."""
     until_ms = runtime.wall_ms() + REVOCATION_TTL_MS
     # Without a user, the row also outlives a deleted account.
     return [
@@ -42,6 +42,6 @@ async def prune_revocations(runtime: Runtime) -> None:
 
 @operation("POST", "/auth/sessions/ended", rate=Rate(20, per=60))
 async def check_ended_session(scope: PublicScope, body: SessionStatusForm) -> SessionStatusObject:
-    """Return whether somebody ended the session of a token that the server no longer accepts."""
+    """Return whether an invalid token's session was deliberately revoked."""
     found = await scope.runtime.metadata.one_time_link(hashlib.sha256(body.token.encode()).digest())
     return SessionStatusObject(ended=found is not None and found.kind == REVOKED_LINK_KIND)

@@ -1,4 +1,4 @@
-"""Letters that warn a person: a log-in from a new device, a new password, a new way to log in."""
+"""Security emails about new devices, password changes and new login methods."""
 
 import logging
 from datetime import UTC, datetime
@@ -21,14 +21,13 @@ from hearth.runtime.scopes import Scope
 logger = logging.getLogger(__name__)
 
 MAX_KNOWN_DEVICES = 50
-"""Devices that are remembered of each person. The oldest are forgotten first."""
+"""Per user. The oldest are dropped first."""
 
 DELIVERY_TIMEOUT_HOURS = 24
-"""Hours for which Hearth tries to deliver a warning."""
 
 
 def notify_if_new_device(scope: Scope, user: User) -> None:
-    """Warn a person by email if they log in from a new device. The log-in does not wait for it."""
+    """Warn a user by email if they log in from a new device. The login does not wait for it."""
     runtime = scope.runtime
     if runtime.email.is_enabled:
         names = ("agent", "properties", "address", "fingerprint", "language")
@@ -37,10 +36,7 @@ def notify_if_new_device(scope: Scope, user: User) -> None:
 
 
 def _network_prefix(address: str) -> str:
-    """Return the large network of an address.
-
-    Aggregates often get a new address in the same one.
-    """
+    """Return an address's wider network, within which home connections often change address."""
     try:
         ip = ip_address(address.partition("/")[0])
     except ValueError:
@@ -57,9 +53,9 @@ async def _check_device(
     fingerprint: str,
     language: str,
 ) -> None:
-    """Remember the device of a log-in, and send an email if it is new.
+    """Record a login's device, and send an email if it is new.
 
-    Clients send an ID of their device as `fingerprint`. Others are known by program and network.
+    Clients send a device ID as `fingerprint`. Without one, the user agent and network identify it.
     """
     learn = OPERATIONS["learn_locale"]
     await dispatch(runtime, learn, SYSTEM, {"user_id": user.id}, ClientLanguage(language=language))
@@ -71,7 +67,7 @@ async def _check_device(
     device = f"id {fingerprint}" if fingerprint else f"{system}|{client}|{_network_prefix(address)}"
     now = runtime.wall_ms()
     new = KnownDevice(user_id=user.id, hash=device_hash(device), seen_at_ms=now)
-    # Earlier versions knew devices by program and address. Such an entry stands for one device.
+    # Earlier versions identified devices by user agent and address. Match such a row only once.
     old = device_hash(f"{system}|{client}|{address}")
     known = await runtime.metadata.list_known_devices(user.id)
     is_known = any(row.hash in (new.hash, old) for row in known)
@@ -96,7 +92,7 @@ async def _check_device(
 
 
 async def notify_password_changed(scope: Scope, user: User) -> None:
-    """Tell a person by email that their password was changed."""
+    """Tell a user by email that their password was changed."""
     runtime = scope.runtime
     to = await confirmed_address(runtime, user.id) if runtime.email.is_enabled else None
     if to is None or not acquire_email_quota(runtime, user.id, "password", to):
@@ -109,7 +105,7 @@ async def notify_password_changed(scope: Scope, user: User) -> None:
 
 
 async def notify_login_method_added(scope: Scope, user: User) -> None:
-    """Tell a person by email that their account has a new passkey or a new link to a provider."""
+    """Tell a user by email that their account has a new passkey or a new link to a provider."""
     runtime = scope.runtime
     to = await confirmed_address(runtime, user.id) if runtime.email.is_enabled else None
     if to is None or not acquire_email_quota(runtime, user.id, "way in", to):
@@ -122,11 +118,11 @@ async def notify_login_method_added(scope: Scope, user: User) -> None:
 
 
 async def notify_operator_reset(runtime: Runtime, user: User, operator_name: str) -> None:
-    """Tell a person by email that an operator has created a link that sets their password."""
+    """Tell a user by email that an operator has created a link that sets their password."""
     to = await confirmed_address(runtime, user.id) if runtime.email.is_enabled else None
     if to is None:
         return
-    # No limit applies: somebody could use it up beforehand, to keep this email from going out.
+    # No rate limit: an attacker could exhaust it beforehand to suppress this email.
     texts = await texts_for(runtime, user.id)
     mail, url = texts.operator_reset, f"{runtime.settings.origin}/settings/security"
     await enqueue_account_email(

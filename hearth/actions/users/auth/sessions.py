@@ -1,4 +1,4 @@
-"""A person's login sessions: their list, and how they end (discord-userdoccers)."""
+"""Listing and revoking login sessions (discord-userdoccers)."""
 
 import base64
 import hashlib
@@ -32,7 +32,6 @@ from hearth.runtime.scopes import HumanScope, UserScope
 logger = logging.getLogger(__name__)
 
 TOKEN_USE_FLUSH_INTERVAL_S = 600.0
-"""Interval at which the last use of tokens is saved."""
 
 
 def session_id_hash(token_hash: bytes) -> str:
@@ -124,7 +123,7 @@ async def rotate_token(
 
 
 async def flush_token_uses(runtime: Runtime) -> None:
-    """Save which tokens were used, and who was here. Call this regularly and at the end."""
+    """Persist token usage and last-seen dates. Call this periodically and at shutdown."""
     await flush_last_seen(runtime)
     used, runtime.tokens.used = runtime.tokens.used, set()
     now = runtime.wall_ms()

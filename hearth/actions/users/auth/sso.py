@@ -1,8 +1,7 @@
-"""Single sign-on by OpenID Connect: logging in, new accounts, and links to providers.
+"""Single sign-on with OpenID Connect: login, signup and account linking.
 
-A visit to a provider has two calls. The first one returns an address and a ticket, which the
-browser keeps. The second one needs this ticket, so nobody can finish a visit in another browser.
-Each ticket works once.
+A flow takes two calls. The first returns a URL and a single-use ticket, which the browser keeps.
+The second requires that ticket, so the flow cannot be finished in another browser.
 """
 
 import hmac
@@ -53,21 +52,21 @@ from hearth.runtime.scopes import HumanScope, PublicScope, Scope, SystemUserScop
 logger = logging.getLogger(__name__)
 
 FLOW_TIMEOUT_S = 900
-"""Time for the log-in at a provider, and afterwards for the choice of a username."""
+"""Applies to the login at the provider, and again to choosing a username."""
 
 LOGIN_PURPOSE, SIGNUP_PURPOSE = "sso login", "sso newcomer"
-"""The uses of tickets. Those of a session are `sso link` and `sso proof`."""
+"""Ticket purposes. Session-bound tickets use `sso link` and `sso proof`."""
 
 
 class SsoFlowTicket(Struct, kw_only=True):
-    """The content of the ticket of a visit."""
+    """The state of a login flow, which the browser keeps."""
 
     provider: str
     visit: SsoAuthRequest
 
 
 class SsoSignupTicket(Struct, kw_only=True):
-    """The content of a newcomer's ticket. `nonce` tells it from others of the same person."""
+    """A verified identity without an account. `nonce` makes each ticket unique."""
 
     provider: str
     issuer: str
@@ -76,10 +75,7 @@ class SsoSignupTicket(Struct, kw_only=True):
 
 
 def redirect_uri(origin: str, provider_id: str) -> str:
-    """Return the page of the client to which a provider sends people back.
-
-    Each provider has its own, so that none can pass off another's answer as its own.
-    """
+    """Return a provider's callback URL. Each has its own, which prevents mix-up attacks."""
     return f"{origin}/login/sso/{provider_id}"
 
 
@@ -88,13 +84,13 @@ def redirect_uri(origin: str, provider_id: str) -> str:
 
 @operation("POST", "/auth/sso/start")
 async def start_sso_login(scope: PublicScope, body: SsoStart) -> SsoStarted:
-    """Begin a log-in at a provider."""
+    """Begin a login at a provider."""
     return await _begin_flow(scope.runtime, body.provider, LOGIN_PURPOSE)
 
 
 @operation("POST", "/auth/sso/finish")
 async def login_with_sso(scope: PublicScope, body: SsoLogin) -> SsoLoginObject:
-    """Finish a log-in at a provider. People without a linked account get a newcomer's ticket."""
+    """Finish an SSO login. Users without a linked account get a signup ticket."""
     runtime = scope.runtime
     provider, profile, attempt = await _finish_flow(scope, LOGIN_PURPOSE, body)
     identity = await runtime.metadata.identity(provider.issuer, profile.subject)
@@ -116,12 +112,12 @@ async def login_with_sso(scope: PublicScope, body: SsoLogin) -> SsoLoginObject:
 
 @operation("POST", "/auth/sso/register")
 async def register_with_sso(scope: PublicScope, body: SsoRegister) -> NewAccountObject:
-    """Create an account without a password for a newcomer, as far as the operator allows it."""
+    """Create a passwordless account from a signup ticket, if registration allows it."""
     runtime, invite = scope.runtime, body.invite or None
     throttle_by_ip(scope)
     signup = tickets.redeem(runtime, SIGNUP_PURPOSE, body.ticket, SsoSignupTicket)
     provider = _require_provider(runtime, signup.provider)
-    # Of two calls at once, only one can store the identity, and this mark with it.
+    # Only one of two concurrent calls can store the identity, and this marker with it.
     spent = await tickets.require_unspent(runtime, signup.nonce, FLOW_TIMEOUT_S)
     if await runtime.metadata.identity(signup.issuer, signup.subject) is not None:
         raise tickets.invalid_ticket_error()
@@ -145,12 +141,12 @@ def _suggest_username(profile: SsoProfile) -> str:
     return "" if usernames.username_problem(name) else name
 
 
-# A person's links
+# A user's links
 
 
 @operation("POST", "/users/@me/sso/start", rate=Rate(20, per=60))
 async def start_my_sso(scope: HumanScope, body: MySsoStart) -> SsoStarted:
-    """Begin a visit to a provider: to link an account there, or to get a proof."""
+    """Start an SSO flow to link an account or to reauthenticate."""
     purpose = tickets.session_purpose(scope, f"sso {body.purpose}")
     if body.purpose == "proof":
         return await _begin_flow(
@@ -193,9 +189,7 @@ async def link_identity(scope: HumanScope, body: SsoCallbackForm) -> IdentityObj
 
 
 class LinkIdentityRequest(Struct, kw_only=True):
-    """An identity on its way to the user's aggregate, and the hash of the token that asked for
-    it.
-    """
+    """An identity to link, and the hash of the token that requested it."""
 
     identity: SsoIdentity
     session: bytes
@@ -203,7 +197,7 @@ class LinkIdentityRequest(Struct, kw_only=True):
 
 @operation(name="save_identity", commits=True)
 async def save_identity(scope: SystemUserScope, body: LinkIdentityRequest) -> None:
-    """Store a link, unless its session ended while the provider was asked."""
+    """Store a linked identity, unless the session ended during the provider request."""
     runtime = scope.runtime
     if await runtime.metadata.token(body.session) is None:
         raise tickets.invalid_ticket_error()
@@ -216,7 +210,7 @@ async def save_identity(scope: SystemUserScope, body: LinkIdentityRequest) -> No
 
 @operation("DELETE", "/users/@me/sso/identities/{identity_id}", commits=True)
 async def unlink_identity(scope: HumanScope, identity_id: int, body: PasswordForm) -> None:
-    """Remove the link to an account at a provider, unless it is the caller's last way to log in."""
+    """Remove the link to an account at a provider, unless it is the caller's last login method."""
     runtime, caller_id = scope.runtime, scope.caller.user_id
     identities = [
         identity
@@ -230,7 +224,7 @@ async def unlink_identity(scope: HumanScope, identity_id: int, body: PasswordFor
     await runtime.write([], identities)
 
 
-# Visits
+# The authorization code flow
 
 
 async def _begin_flow(
@@ -258,7 +252,7 @@ async def _begin_flow(
 async def _finish_flow(
     scope: Scope, purpose: str, body: SsoCallbackForm
 ) -> tuple[SsoProvider, SsoProfile, LoginAttempt]:
-    """Return the person who came back from a visit, and the attempt that counts it."""
+    """Validate the callback, and return the provider, the user's profile and the login attempt."""
     flow = tickets.redeem(scope.runtime, purpose, body.ticket, SsoFlowTicket)
     provider = _require_provider(scope.runtime, flow.provider)
     attempt = await begin_attempt(scope, f"sso {flow.visit.state}", None)
@@ -273,7 +267,7 @@ async def _finish_flow(
         profile = await provider.exchange_code(flow.visit, body.code)
     except SsoProviderError as error:
         raise _provider_error(flow.provider, error) from None
-    # Only now, so that strangers cannot fill the table.
+    # Record it only after success, so that anonymous callers cannot fill the table.
     await tickets.spend(scope.runtime, flow.visit.state, FLOW_TIMEOUT_S)
     return provider, profile, attempt
 
@@ -287,7 +281,7 @@ def _require_provider(runtime: Runtime, provider_id: str) -> SsoProvider:
 
 
 def _provider_error(provider_id: str, error: SsoProviderError) -> ApiError:
-    """Log why a provider failed, and return a refusal. Only the operator learns the reason."""
+    """Log why a provider failed, and return an error. Only the operator learns the reason."""
     logger.warning("single sign-on failed provider=%s reason=%s", provider_id, error)
     message = "The provider did not confirm the log-in. Try again, or tell the operator."
     return invalid_form((("provider",), "PROVIDER_FAILED", message))

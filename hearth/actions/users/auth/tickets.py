@@ -1,4 +1,4 @@
-"""Tickets: sealed values that a client keeps between two calls, so that no process has to."""
+"""Tickets: encrypted state that the client holds between two calls, so workers stay stateless."""
 
 import hashlib
 import secrets
@@ -14,22 +14,22 @@ from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import Scope
 
 PROOF_TTL_S = 300
-"""Time for which a proof stands for the password."""
+"""How long a proof can replace the password."""
 
 SPENT_LINK_KIND = "spent ticket"
-"""The kind of the rows that remember used tickets, in the table of links."""
+"""Used tickets are stored as link rows of this kind."""
 
 T = TypeVar("T")
 
 
 def issue(runtime: Runtime, purpose: str, value: object, seconds: int) -> str:
-    """Return a ticket with `value`, which opens for the same `purpose` only."""
+    """Return a ticket that holds `value` and is valid only for `purpose`."""
     payload = msgspec.msgpack.encode((int(runtime.clock.wall()) + seconds, value))
     return seal_ticket(runtime.settings.key, purpose, payload, secrets.token_bytes(NONCE_BYTES))
 
 
 def read(runtime: Runtime, purpose: str, text: str, kind: type[T]) -> T | None:
-    """Return the value of a ticket, or None if the ticket is invalid or has expired."""
+    """Return a ticket's value, or None if the ticket is invalid or has expired."""
     payload = unseal_ticket(runtime.settings.key, purpose, text)
     if payload is None:
         return None
@@ -38,7 +38,7 @@ def read(runtime: Runtime, purpose: str, text: str, kind: type[T]) -> T | None:
 
 
 def redeem(runtime: Runtime, purpose: str, text: str, kind: type[T]) -> T:
-    """Return the value of a ticket, or raise 50035."""
+    """Return a ticket's value, or raise 50035."""
     value = read(runtime, purpose, text, kind)
     if value is None:
         raise invalid_ticket_error()
@@ -55,7 +55,7 @@ async def require_unspent(runtime: Runtime, name: str, seconds: int) -> OneTimeL
         raise invalid_ticket_error()
     expires_at = (
         runtime.wall_ms() + 2 * seconds * 1000
-    )  # The row outlives the ticket: clocks differ.
+    )  # Outlive the ticket, to allow for clock skew.
     return OneTimeLink(hash=hash, kind=SPENT_LINK_KIND, user_id=None, expires_at_ms=expires_at)
 
 
@@ -68,7 +68,7 @@ async def spend(runtime: Runtime, name: str, seconds: int) -> None:
 
 
 def invalid_ticket_error() -> ApiError:
-    """Return the refusal of a ticket."""
+    """Return the error for a ticket."""
     message = "The ticket has expired, was used, or belongs to another request. Begin again."
     return invalid_form((("ticket",), "INVALID_TICKET", message))
 
@@ -94,5 +94,5 @@ def issue_proof(scope: Scope) -> ProofObject:
 
 
 def is_valid_proof(scope: Scope, text: str) -> bool:
-    """Return whether a text is a valid proof of the caller's session."""
+    """Return whether a string is a valid proof of the caller's session."""
     return read(scope.runtime, session_purpose(scope, "proof"), text, bool) is True

@@ -1,4 +1,4 @@
-"""Gateway events of scheduled events. Those in a channel reach only people who see the channel."""
+"""Gateway events of scheduled events. Those in a channel reach only users who see the channel."""
 
 from typing import Any
 
@@ -29,7 +29,7 @@ class ScheduledEventCreate(Event):
 
     def data(self, context: EventContext) -> Any:
         creator_id = self.scheduled.creator_id or 0
-        # Other processes know the users of members only.
+        # Replicas have only the users who are members.
         is_member = context.snapshot is not None and creator_id in context.snapshot.members
         return scheduled_event_object(
             self.scheduled, context.user(creator_id) if is_member else None
@@ -48,13 +48,13 @@ class ScheduledEventUpdate(ScheduledEventCreate):
 @event("GUILD_SCHEDULED_EVENT_DELETE", intent=_INTENT, to="place")
 @wire_name("ScheduledEventDelete")
 class ScheduledEventDelete(ScheduledEventCreate):
-    """An event was deleted, or its channel is not visible any more."""
+    """An event was deleted, or its channel is not visible anymore."""
 
 
 @event("GUILD_SCHEDULED_EVENT_EXCEPTION_CREATE", intent=_INTENT, to="place")
 @wire_name("EventExceptionCreate")
 class EventExceptionCreate(Event):
-    """One occurrence of a series was moved or cancelled."""
+    """One occurrence of a series was moved or canceled."""
 
     guild_id: int
     channel: int
@@ -80,7 +80,7 @@ class EventExceptionUpdate(EventExceptionCreate):
 @event("GUILD_SCHEDULED_EVENT_EXCEPTION_DELETE", intent=_INTENT, to="place")
 @wire_name("EventExceptionDelete")
 class EventExceptionDelete(EventExceptionCreate):
-    """An occurrence follows its series again."""
+    """An occurrence was restored to its regular schedule."""
 
 
 @event("GUILD_SCHEDULED_EVENT_USER_ADD", intent=_INTENT, to="place")
@@ -104,7 +104,7 @@ class AttendeeAdd(Event):
 @event("GUILD_SCHEDULED_EVENT_USER_REMOVE", intent=_INTENT, to="place")
 @wire_name("AttendeeRemove")
 class AttendeeRemove(AttendeeAdd):
-    """A member does not attend an event any more, or stays away from one occurrence."""
+    """A member withdrew their RSVP, or declined one occurrence."""
 
 
 @event("GUILD_SCHEDULED_EVENT_REMINDER", intent=USERS_ONLY_INTENT, to="user")
@@ -114,7 +114,7 @@ class EventReminder(UserEvent):
 
     event_id: int
     notice: Notification
-    """The notification for the person's devices."""
+    """The push notification."""
 
     def data(self, context: EventContext) -> Any:
         notice = self.notice

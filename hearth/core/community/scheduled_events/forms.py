@@ -14,7 +14,7 @@ from hearth.core.serialization import Form, Snowflake, parse_timestamp
 from hearth.core.validation import FormProblem
 
 MAX_EVENT_TIME_MS: Final = 3_471_292_800_000
-"""The start of 2080. The ID of an occurrence holds its time, and IDs end a few years later."""
+"""The start of 2080. Occurrence IDs are snowflakes, which overflow a few years later."""
 
 Name = Annotated[str, name_limits(1, 100)]
 Description = Annotated[str, Meta(max_length=1000)]
@@ -26,7 +26,7 @@ MonthDay = Annotated[int, Meta(ge=-1, le=31)]
 
 
 def parse_optional_timestamp(text: str | UnsetType | None) -> int | None:
-    """Return a checked time of a request in epoch milliseconds, if it has one."""
+    """Convert an optional, validated timestamp to epoch milliseconds."""
     return parse_timestamp(text) if isinstance(text, str) else None
 
 
@@ -55,7 +55,7 @@ _FREQUENCIES_BY_FIELD: Final = {
     "by_month": (YEARLY,),
     "by_month_day": (MONTHLY, YEARLY),
 }
-"""The frequencies that can have each list of a rule."""
+"""The frequencies that allow each `by_*` field."""
 
 
 class RecurrenceForm(Form, kw_only=True):
@@ -72,7 +72,7 @@ class RecurrenceForm(Form, kw_only=True):
     by_year_day: Annotated[list[int], Meta(max_length=367)] | None = None
     count: int | None = None
     time_zone: Annotated[str, Meta(max_length=64)] | None = None
-    """Not a field of Discord's. The time of day stays the same in this zone, such as Asia/Tokyo."""
+    """A Hearth extension. The time of day stays the same in this zone, such as Asia/Tokyo."""
 
     def to_rule(self) -> Recurrence:
         """Return the rule to store."""
@@ -91,7 +91,7 @@ class RecurrenceForm(Form, kw_only=True):
         )
 
     def problems(self) -> Iterable[FormProblem]:
-        """Return the fields that do not go together, or that the rule has no date."""
+        """Return errors for conflicting fields, or for a rule that never occurs."""
         found = [*_time_problems(self, "start", "end"), *self._conflicting_fields()]
         if not found and next_start(rule := self.to_rule(), rule.start_ms - 1) is None:
             found.append(((), "RECURRENCE_RULE_INVALID", "No day fits this rule."))
@@ -114,7 +114,7 @@ class RecurrenceForm(Form, kw_only=True):
 
 
 class EntityMetadata(Struct, kw_only=True):
-    """The place of an external event."""
+    """The location of an external event."""
 
     location: Annotated[str, name_limits(0, 100)] | None = None
 
@@ -129,7 +129,7 @@ class _EventFields(Form, kw_only=True):
     recurrence_rule: RecurrenceForm | UnsetType | None = UNSET
 
     def problems(self) -> Iterable[FormProblem]:
-        """Yield the errors of the times and of the rule."""
+        """Yield validation errors for the times and of the rule."""
         yield from _time_problems(self, "scheduled_start_time", "scheduled_end_time")
         if self.recurrence_rule:
             for path, code, text in self.recurrence_rule.problems():
@@ -137,7 +137,7 @@ class _EventFields(Form, kw_only=True):
 
 
 class EventCreate(_EventFields, kw_only=True):
-    """Body of create_guild_scheduled_event."""
+    """Request body for create_guild_scheduled_event."""
 
     name: Name
     scheduled_start_time: Time
@@ -145,7 +145,7 @@ class EventCreate(_EventFields, kw_only=True):
 
 
 class EventPatch(_EventFields, kw_only=True):
-    """Body of update_guild_scheduled_event."""
+    """Request body for update_guild_scheduled_event."""
 
     name: Name | UnsetType = UNSET
     scheduled_start_time: Time | UnsetType = UNSET
@@ -154,37 +154,37 @@ class EventPatch(_EventFields, kw_only=True):
 
 
 class ExceptionPatch(Form, kw_only=True):
-    """Body of update_guild_scheduled_event_exception. A null asks for the regular time."""
+    """Request body for update_guild_scheduled_event_exception. Null restores the regular time."""
 
     scheduled_start_time: Time | UnsetType | None = UNSET
     scheduled_end_time: Time | UnsetType | None = UNSET
     is_canceled: bool | UnsetType | None = UNSET
 
     def problems(self) -> Iterable[FormProblem]:
-        """Yield the errors of the times."""
+        """Yield validation errors for the times."""
         return _time_problems(self, *(n for n in self.__struct_fields__ if n.endswith("_time")))
 
 
 class ExceptionCreate(ExceptionPatch, kw_only=True):
-    """Body of create_guild_scheduled_event_exception."""
+    """Request body for create_guild_scheduled_event_exception."""
 
     original_scheduled_start_time: Time
 
 
 class AttendancePut(Struct, kw_only=True):
-    """Body of answer_scheduled_event_occurrence: 1 to attend, 0 to stay away."""
+    """Request body for answer_scheduled_event_occurrence: 1 to attend, 0 to decline."""
 
     response: Literal[0, 1] = 1
 
 
 class EventQuery(Struct, kw_only=True):
-    """Query of get_guild_scheduled_event and list_guild_scheduled_events."""
+    """Query parameters for get_guild_scheduled_event and list_guild_scheduled_events."""
 
     with_user_count: bool = False
 
 
 class AttendeesQuery(Struct, kw_only=True):
-    """Query of the lists of attendees."""
+    """Query parameters for the lists of attendees."""
 
     with_member: bool = False
     limit: Annotated[int, Meta(ge=1, le=100)] = 100
@@ -193,6 +193,6 @@ class AttendeesQuery(Struct, kw_only=True):
 
 
 class CountsQuery(Struct, kw_only=True):
-    """Query of count_guild_scheduled_event_users."""
+    """Query parameters for count_guild_scheduled_event_users."""
 
     guild_scheduled_event_exception_ids: Annotated[list[Snowflake], Meta(max_length=10)] = []

@@ -1,4 +1,4 @@
-"""The course of a scheduled event: when it starts and ends by itself, and what follows then."""
+"""Automatic status transitions of scheduled events."""
 
 from typing import Final
 
@@ -24,19 +24,19 @@ REMINDER_LEAD_MS: Final = 15 * 60_000
 """Time before the start at which attendees are reminded."""
 
 START_TIMEOUT_MS: Final = 3 * 3_600_000
-"""Time after the start for which an event without an end waits for its first person."""
+"""How long an event without an end time waits for its first participant."""
 
 EMPTY_CHANNEL_TIMEOUT_MS: Final = 5 * 60_000
-"""Time after which an empty channel ends its event. People return within it after a restart."""
+"""An empty channel ends its event after this. Long enough to reconnect after a restart."""
 
 FINISHED_EVENT_TTL_MS: Final = 90 * 86_400_000
-"""Time for which a completed or cancelled event and its attendees can still be read."""
+"""How long a completed or canceled event and its attendees can still be read."""
 
 
 def with_due_time(
     before: ScheduledEvent | None, event: ScheduledEvent, wall_ms: int
 ) -> ScheduledEvent:
-    """Return a changed event as it is saved: with the time at which it needs the server next."""
+    """Return an event with `due_ms` set to when the scheduler must next handle it."""
     if not event.is_open:
         return replace(event, due_ms=wall_ms + FINISHED_EVENT_TTL_MS)
     occurrence = current_occurrence(event)
@@ -59,7 +59,7 @@ def start_occurrence(event: ScheduledEvent) -> ScheduledEvent:
 def finish_occurrence(
     event: ScheduledEvent, wall_ms: int, status: int = COMPLETED
 ) -> ScheduledEvent:
-    """Return an event after its occurrence: with the next date of its series, or with `status`."""
+    """Advance an event to its next occurrence, or end it with `status` if there is none."""
     done = current_occurrence(event)
     for candidate in iter_occurrences(event):
         if (
@@ -74,7 +74,7 @@ def finish_occurrence(
 
 
 def next_event_state(event: ScheduledEvent, snapshot: Snapshot, wall_ms: int) -> ScheduledEvent:
-    """Return an open event after the next step that the time and its channel ask for."""
+    """Return an open event's next state, given the time and its channel's occupancy."""
     occurrence = current_occurrence(event)
     if event.status == SCHEDULED and wall_ms < occurrence.start_ms:
         return event
@@ -110,12 +110,12 @@ def is_reminder_due(event: ScheduledEvent, wall_ms: int) -> bool:
 
 
 def _start_deadline_ms(occurrence: Occurrence) -> int:
-    """Return the time from which an occurrence does not start any more."""
+    """Return the time from which an occurrence does not start anymore."""
     return occurrence.end_ms or occurrence.start_ms + START_TIMEOUT_MS
 
 
 def _advance_to(event: ScheduledEvent, occurrence: Occurrence) -> ScheduledEvent:
-    """Return a series that goes on at an occurrence, without the exceptions before it."""
+    """Advance a series to an occurrence, dropping earlier exceptions."""
     start_ms = occurrence.original_ms
     return replace(
         event,

@@ -45,7 +45,7 @@ class Recurrence(Struct, frozen=True, gc=False, kw_only=True, omit_defaults=True
 
 
 class EventException(Struct, frozen=True, gc=False, kw_only=True, omit_defaults=True):
-    """One occurrence of a series that is moved or cancelled. `original_ms` is its regular start."""
+    """One occurrence of a series that is moved or canceled. `original_ms` is its regular start."""
 
     original_ms: int
     start_ms: int | None = None
@@ -60,10 +60,10 @@ class EventException(Struct, frozen=True, gc=False, kw_only=True, omit_defaults=
 
 @wire_name("ScheduledEvent")
 class ScheduledEvent(Struct, frozen=True, gc=False, kw_only=True):
-    """An event of a guild. Snapshots hold the events that are scheduled or active.
+    """A guild event. Snapshots hold only scheduled and active ones.
 
-    In a series, `start_ms` and `end_ms` are the regular times of the first occurrence that is not
-    over. `core.recurrence.current` applies the exceptions to them.
+    For a series, `start_ms` and `end_ms` are the regular times of the first unfinished occurrence.
+    `current_occurrence` applies exceptions to them.
     """
 
     id: int
@@ -83,11 +83,11 @@ class ScheduledEvent(Struct, frozen=True, gc=False, kw_only=True):
     exceptions: tuple[EventException, ...] = ()
     """In order of their regular starts."""
     reminded: int = 0
-    """The last reminder of the current occurrence: 0, or the status that it told of."""
+    """The status that the current occurrence's last reminder announced, or 0."""
     empty_since_ms: int | None = None
-    """The time since which the channel of an active event is empty."""
+    """When an active event's channel became empty."""
     due_ms: int = 0
-    """The time from which the server has something to do for this event."""
+    """When the scheduler must next handle this event."""
 
     @property
     def is_open(self) -> bool:
@@ -97,9 +97,9 @@ class ScheduledEvent(Struct, frozen=True, gc=False, kw_only=True):
 
 @wire_name("Attendance")
 class Attendance(Struct, frozen=True, gc=False, kw_only=True):
-    """A member's answer to an event. It is deleted when the member leaves.
+    """A member's RSVP, which is deleted when the member leaves.
 
-    An answer with an `occurrence_id` replaces the answer to the series for this occurrence.
+    With an `occurrence_id`, it overrides the series RSVP for that occurrence.
     """
 
     event_id: int

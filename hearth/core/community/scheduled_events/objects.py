@@ -1,4 +1,4 @@
-"""Scheduled events in replies and gateway events."""
+"""Scheduled events in responses and gateway events."""
 
 from msgspec import UNSET, Struct, UnsetType
 
@@ -35,11 +35,11 @@ class RecurrenceObject(Struct, gc=False, kw_only=True):
     by_year_day: None = None
     count: None = None
     time_zone: str | UnsetType = UNSET
-    """Not a field of Discord's. Without it, days and the time of day count in UTC."""
+    """A Hearth extension. Without it, days and the time of day count in UTC."""
 
 
 class ExceptionObject(Struct, gc=False, kw_only=True):
-    """A moved or cancelled occurrence. Only gateway events have `guild_id`."""
+    """A moved or canceled occurrence. Only gateway events have `guild_id`."""
 
     event_id: str
     event_exception_id: str
@@ -50,7 +50,7 @@ class ExceptionObject(Struct, gc=False, kw_only=True):
 
 
 class AttendanceObject(Struct, gc=False, kw_only=True):
-    """A member's answer: `response` is 1 for attending. Only gateway events have `guild_id`."""
+    """A member's RSVP. `response` is 1 for attending. Only gateway events have `guild_id`."""
 
     guild_scheduled_event_id: str
     guild_scheduled_event_exception_id: str | None
@@ -62,7 +62,7 @@ class AttendanceObject(Struct, gc=False, kw_only=True):
 
 
 class LocationObject(Struct, gc=False):
-    """The place of an event outside of the guild's channels."""
+    """The location of an external event."""
 
     location: str
 
@@ -104,14 +104,14 @@ class OccurrenceObject(Struct, gc=False, kw_only=True):
 
 
 class AttendeeCountsObject(Struct, gc=False, kw_only=True):
-    """The number of people who attend an event, and each of some occurrences."""
+    """Attendee counts for an event and for the requested occurrences."""
 
     guild_scheduled_event_count: int
     guild_scheduled_event_exception_counts: dict[str, int]
 
 
 def optional_timestamp(wall_ms: int | None) -> str | None:
-    """Return a time for a reply, if there is one."""
+    """Format an optional timestamp."""
     return None if wall_ms is None else timestamp(wall_ms)
 
 
@@ -120,7 +120,7 @@ def _optional_id(value: int | None) -> str | None:
 
 
 def recurrence_object(rule: Recurrence) -> RecurrenceObject:
-    """Return a recurrence rule for a reply."""
+    """Serialize a recurrence rule."""
     return RecurrenceObject(
         start=timestamp(rule.start_ms),
         end=optional_timestamp(rule.end_ms),
@@ -135,7 +135,7 @@ def recurrence_object(rule: Recurrence) -> RecurrenceObject:
 
 
 def exception_object(event_id: int, exception: EventException) -> ExceptionObject:
-    """Return an exception for a reply."""
+    """Serialize an exception."""
     return ExceptionObject(
         event_id=str(event_id),
         event_exception_id=str(exception.id),
@@ -146,7 +146,7 @@ def exception_object(event_id: int, exception: EventException) -> ExceptionObjec
 
 
 def attendance_object(attendance: Attendance) -> AttendanceObject:
-    """Return an answer for a reply."""
+    """Serialize an RSVP."""
     return AttendanceObject(
         guild_scheduled_event_id=str(attendance.event_id),
         guild_scheduled_event_exception_id=_optional_id(attendance.occurrence_id),
@@ -158,7 +158,7 @@ def attendance_object(attendance: Attendance) -> AttendanceObject:
 def scheduled_event_object(
     event: ScheduledEvent, creator: User | None = None
 ) -> ScheduledEventObject:
-    """Return a scheduled event for a reply or a gateway event."""
+    """Serialize a scheduled event."""
     occurrence = current_occurrence(event)
     return ScheduledEventObject(
         id=str(event.id),

@@ -32,15 +32,15 @@ class Occurrence(NamedTuple):
 
     @property
     def id(self) -> int:
-        """The ID that exceptions and answers use: the regular start as a snowflake."""
+        """The regular start time as a snowflake. Exceptions and RSVPs refer to it."""
         return first_id(self.original_ms)
 
 
 def next_start(rule: Recurrence, after_ms: int) -> int | None:
     """Return the first regular start after a time, or None if the series is over.
 
-    The time of day stays when the clocks change. A time that they skip moves forward by the skipped
-    span, and a time that they repeat counts once.
+    Local time is preserved across DST changes. A nonexistent time moves forward by the gap, and an
+    ambiguous time occurs once.
     """
     tz = find_time_zone(rule.time_zone or "UTC") or UTC
     first = datetime.fromtimestamp(rule.start_ms // 1000, tz)
@@ -84,7 +84,7 @@ def occurrence_at(event: ScheduledEvent, original_ms: int) -> Occurrence:
 
 
 def iter_occurrences(event: ScheduledEvent) -> Iterator[Occurrence]:
-    """Yield the occurrences that are not over, also cancelled ones. A series may never end."""
+    """Yield the occurrences that are not over, including canceled ones. A series may never end."""
     original_ms = event.start_ms
     while original_ms is not None:
         yield occurrence_at(event, original_ms)
@@ -92,7 +92,7 @@ def iter_occurrences(event: ScheduledEvent) -> Iterator[Occurrence]:
 
 
 def next_occurrence(event: ScheduledEvent) -> Occurrence | None:
-    """Return the occurrence that runs or comes next, or None if all are cancelled."""
+    """Return the occurrence that runs or comes next, or None if all are canceled."""
     return next(
         (occurrence for occurrence in iter_occurrences(event) if not occurrence.is_canceled), None
     )

@@ -6,7 +6,7 @@ from hearth.core.users.models import User
 
 
 class DmContext(Struct, frozen=True, gc=False, kw_only=True):
-    """The connections of two users: a common guild, a DM with messages, a friendship or a block."""
+    """How two users are related: a shared guild, an existing DM, a friendship or a block."""
 
     guild: bool = False
     dm: bool = False
@@ -17,8 +17,8 @@ class DmContext(Struct, frozen=True, gc=False, kw_only=True):
 def is_dm_allowed(sender: User, recipient: User, context: DmContext) -> bool:
     """Return whether `sender` may send a direct message to `recipient`.
 
-    A block by either side forbids it. Bots need a common guild, and cannot write to bots. People
-    need a common guild, an earlier conversation or a friendship. Deleted accounts get nothing.
+    A block by either side forbids it. Bots need a shared guild, and cannot write to bots. Users
+    need a shared guild, an earlier conversation or a friendship. Deleted accounts get nothing.
     """
     if context.blocked or recipient.is_deleted:
         return False

@@ -1,4 +1,4 @@
-"""Events of private channels: DMs and group DMs."""
+"""Gateway events for DMs and group DMs."""
 
 from typing import Any, ClassVar
 
@@ -11,7 +11,7 @@ from hearth.core.wire_names import wire_name
 
 @wire_name("PrivateChannelCreate")
 class DmChannelCreate(Event):
-    """A private channel appeared in the user's list. `others` are the other members.
+    """A DM appeared in the user's list. `others` are the other members.
 
     The name is that of the event for guild channels. The same holds for the two events below.
     """
@@ -37,14 +37,14 @@ class DmChannelCreate(Event):
 
 @wire_name("PrivateChannelUpdate")
 class DmChannelUpdate(DmChannelCreate):
-    """A group DM has another name, image or owner."""
+    """A group DM's name, icon or owner changed."""
 
     name: ClassVar[str] = "CHANNEL_UPDATE"
 
 
 @wire_name("PrivateChannelDelete")
 class DmChannelDelete(DmChannelCreate):
-    """A private channel disappeared from the user's list: it was closed or left."""
+    """A DM disappeared from the user's list: it was closed or left."""
 
     name: ClassVar[str] = "CHANNEL_DELETE"
 

@@ -13,12 +13,12 @@ from hearth.core.validation import FormProblem
 from hearth.core.wire_names import wire_name
 
 MAX_GROUP_RECIPIENTS = 10
-"""Maximum people in a group DM, with its owner."""
+"""Maximum users in a group DM, with its owner."""
 
 
 @wire_name("Recipient")
 class Recipient(Struct, frozen=True, gc=False, kw_only=True):
-    """A person in a private channel. `open` tells whether the channel is in their list."""
+    """A user in a DM. `open` indicates whether the channel is in their list."""
 
     channel_id: int
     user_id: int
@@ -27,14 +27,14 @@ class Recipient(Struct, frozen=True, gc=False, kw_only=True):
 
 
 class DmChannel(Struct, frozen=True, gc=False):
-    """A private channel with its recipients by user ID."""
+    """A DM with its recipients by user ID."""
 
     channel: Channel
     recipients: tuple[Recipient, ...]
 
 
 def dm_pair_key(user_id: int, other_id: int) -> str:
-    """Return the key of the DM of two users. It is the same for both."""
+    """Return the order-independent key of two users' DM."""
     return f"{min(user_id, other_id)}-{max(user_id, other_id)}"
 
 
@@ -47,12 +47,12 @@ def as_member(recipient: Recipient) -> Member:
     )
 
 
-# Replies
+# Responses
 
 
 @wire_name("PrivateChannelObject")
 class DmChannelObject(Struct, gc=False, kw_only=True):
-    """A DM or group DM as one person sees it. `recipients` are the others.
+    """A DM or group DM as one user sees it. `recipients` are the others.
 
     Only groups have `name`, `icon` and `owner_id`.
     """
@@ -75,7 +75,7 @@ def dm_channel_object(
     last_message_id: int | None = None,
     last_pin_ms: int | None = None,
 ) -> DmChannelObject:
-    """Return a private channel as one recipient sees it, with the `others` in it."""
+    """Return a DM as one recipient sees it, with the `others` in it."""
     rendered = DmChannelObject(
         id=str(channel.id),
         type=channel.type,
@@ -97,9 +97,9 @@ def dm_channel_object(
 
 @wire_name("PrivateChannelCreate")
 class DmCreateForm(Form, kw_only=True):
-    """Body of create_dm. Bots send `recipient_id`, clients of people send `recipients`.
+    """Request body for create_dm. Bots send `recipient_id`, and user clients send `recipients`.
 
-    For a group, bots send `access_tokens` with the scope `gdm.join`, and `nicks` by user ID.
+    For a group, bots send `access_tokens` with the `gdm.join` scope, and `nicks` by user ID.
     """
 
     recipient_id: Snowflake | UnsetType | None = UNSET
@@ -121,7 +121,7 @@ class DmCreateForm(Form, kw_only=True):
 
 
 class RecipientPut(Form, kw_only=True):
-    """Body of add_group_dm_user."""
+    """Request body for add_group_dm_user."""
 
     access_token: str | None = None
     nick: Nick | None = None
