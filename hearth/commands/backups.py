@@ -32,13 +32,13 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 _destination_option = click.option(
-    "--place", metavar="PLACE", help="Place of the backups. Default: the setting."
+    "--place", metavar="PLACE", help="Backup destination. Default: place in [backups]."
 )
 _KEY_HELP = "File with the private key, or - for standard input."
 
 
 @click.group()
-@click.option("--config", type=click.Path(path_type=Path), help="Settings file, in TOML.")
+@click.option("--config", type=click.Path(path_type=Path), help="Config file (TOML).")
 @click.option("--data", help="Data directory of the server. Default: ./data.")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON, for scripts.")
 @click.pass_context
@@ -77,7 +77,7 @@ def key(operator: AdminClient, file: Path) -> None:
         f'public_keys = ["{public_key}"]',
         'place = "/mnt/backups/hearth"  # or s3://BUCKET/PREFIX, or sftp://USER@HOST/PATH',
         "",
-        "If there is no settings file, save these lines as config.toml. From then on, start the",
+        "If there is no config file, save these lines as config.toml. From then on, start the",
         "server with: hearth serve --config config.toml",
     )
 
@@ -86,7 +86,7 @@ def key(operator: AdminClient, file: Path) -> None:
 @click.option(
     "--take-over",
     is_flag=True,
-    help="Use the place of an earlier copy of this server, or start anew.",
+    help="Take over the destination from an earlier copy of this server, or start over.",
 )
 @setup_command
 def run(operator: AdminClient, take_over: bool) -> None:
@@ -120,7 +120,7 @@ def list_backups(operator: AdminClient, place: str | None) -> None:
     "--scratch",
     type=click.Path(path_type=Path, exists=True, file_okay=False, writable=True),
     metavar="DIR",
-    help="Folder in which the restore takes place. Default: the system's temporary folder.",
+    help="Directory for the test restore. Default: the system's temp directory.",
 )
 @setup_command
 def test(
@@ -171,7 +171,7 @@ def test(
 @click.argument("name", required=False)
 @click.option("--key", type=click.File("rb"), metavar="FILE", required=True, help=_KEY_HELP)
 @_destination_option
-@click.option("--without-damaged", is_flag=True, help="Leave out damaged files, and name them.")
+@click.option("--without-damaged", is_flag=True, help="Skip damaged files, and list them.")
 @newer_option
 @revive_option
 @setup_command
@@ -214,7 +214,7 @@ def _takeover_hint(operator: AdminClient) -> str:
     if operator.data is not None:
         argv += ["--data", operator.data]
     if operator.config.backups.place is None:
-        return f". FILE is your settings file with [backups]: {shlex.join(argv)} --config FILE"
+        return f". FILE is your config file with [backups]: {shlex.join(argv)} --config FILE"
     if operator.config_file is not None:
         argv += ["--config", str(operator.config_file)]
     return f": {shlex.join(argv)}"
@@ -317,7 +317,7 @@ def _load_backup_config(operator: AdminClient, place: str | None) -> Config:
         return msgspec.structs.replace(config, backups=chosen)
     if config.backups.place is None:
         raise click.ClickException(
-            "The place of the backups is unknown. Name it with --place, or the server's settings"
+            "No backup destination is set. Pass one with --place, or the server's config file"
             " with --config."
         )
     return config
@@ -336,7 +336,7 @@ async def _select_backup(repository: "BackupRepository", name: str | None, keys:
     contents = await repository.list_backups()
     if not contents.names:
         raise click.ClickException(
-            f"There are no backups in {repository.destination.name}. Check the place."
+            f"There are no backups in {repository.destination.name}. Check the destination."
         )
     name = name or contents.names[-1]
     if name not in contents.names:
@@ -375,8 +375,8 @@ def _run_backup(operator: AdminClient, *, test: bool, take_over: bool) -> None:
         if record.damaged:
             lines.append(f"Damaged on the server: {record.damaged}. Run: hearth admin check")
         if record.is_verified:
-            lines.append("It was restored from its place and compared. All is well.")
-        lines += [f"{name} was thinned out." for name in report.removed]
+            lines.append("It was restored from the destination and verified. All is well.")
+        lines += [f"{name} was pruned." for name in report.removed]
     operator.show(value, *lines)
     problems = filter(None, (report.backup_trouble, report.test_trouble, report.place_trouble))
     if messages := [f"{problem.text} {problem.remedy}" for problem in problems]:

@@ -9,7 +9,7 @@ from hearth.commands.config import load_config, require_data
 
 
 @click.command()
-@click.option("--config", type=click.Path(path_type=Path), help="Settings file, in TOML.")
+@click.option("--config", type=click.Path(path_type=Path), help="Config file (TOML).")
 @click.option("--data", help="Data directory of this node. Default: ./data.")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON, for scripts.")
 def cluster(config: Path | None, data: str | None, as_json: bool) -> None:
@@ -23,8 +23,8 @@ def cluster(config: Path | None, data: str | None, as_json: bool) -> None:
     if settings.cluster.address is None:
         require_data(settings)
         raise click.ClickException(
-            "This server is no cluster: address in section [cluster] is not set. Name its settings"
-            " with --config."
+            "This server is not part of a cluster: address in section [cluster] is not set. Name"
+            " its settings with --config."
         )
     status = fetch_cluster_status(settings.server.data)
     if status is None:

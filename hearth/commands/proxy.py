@@ -12,7 +12,7 @@ from hearth.util.hosts import normalize_host, parse_ip
     "--for",
     "wanted",
     type=click.Choice(PROXIES, case_sensitive=False),
-    help="Print the lines of this proxy only.",
+    help="Print the configuration for this proxy only.",
 )
 @click.option(
     "--port", type=click.IntRange(1, 65535), default=8080, help="Hearth's port. Default: 8080."

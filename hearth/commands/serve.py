@@ -34,7 +34,7 @@ class _Options(NamedTuple):
 
 
 @click.command()
-@click.option("--config", type=click.Path(path_type=Path), help="Settings file, in TOML.")
+@click.option("--config", type=click.Path(path_type=Path), help="Config file (TOML).")
 @click.option("--data", help="Data directory. Default: ./data.")
 @click.option(
     "--listen",

@@ -56,20 +56,20 @@ def check_tls_names(values: ConfigValues) -> str | None:
         return "Section [tls] has both names and certificate. Remove one of them."
     if values["cluster"].get("address") and tls.uses_local_ca:
         return (
-            "A cluster has no own authority for private names in section [tls]. Set issuer ="
-            ' "acme" with an acme_directory of your network, or set certificate and key.'
+            'A cluster has no local CA for private names in section [tls]. Set issuer = "acme"'
+            " with an acme_directory of your network, or set certificate and key."
         )
     private = [name for name in tls.names if is_private(name)]
     public = [name for name in tls.names if name not in private]
     if tls.issuer == "own" and public:
         return (
-            f"The own authority cannot vouch for {public[0]} in section [tls]. Use a private"
-            " address, or a name that ends with .local, .lan, .home.arpa or .internal."
+            f"The local CA cannot issue a certificate for {public[0]} in section [tls]. Use a"
+            " private address, or a name that ends with .local, .lan, .home.arpa or .internal."
         )
     if tls.issuer == "auto" and private and public:
         return (
             f"names in section [tls] has the private {private[0]} and the public {public[0]}. No"
-            " authority vouches for both. Remove one of them."
+            " CA issues a certificate for both. Remove one of them."
         )
     return None
 

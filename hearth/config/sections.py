@@ -80,7 +80,7 @@ LETS_ENCRYPT = "https://acme-v02.api.letsencrypt.org/directory"
 class ServerConfig(Struct, frozen=True, kw_only=True):
     """The data directory and the name of the server."""
 
-    data: Annotated[Path, Meta(description="the name of a directory")] = Path("data")
+    data: Annotated[Path, Meta(description="a directory path")] = Path("data")
     """The directory that holds everything: messages, metadata, files and the admin socket. It is
     created at the first start. A relative path starts at the directory where Hearth is started.
     Keep it on a local disk: on a network share (NFS, SMB), both databases can lose data."""

@@ -74,7 +74,7 @@ _LOCKED_TOGETHER = (
 """If the file sets one setting of a group, all are fixed: its secrets must not go elsewhere."""
 
 _DEPENDENCIES = (
-    ("mail.server", "mail.sender", "A mail server needs the address that mails come from."),
+    ("mail.server", "mail.sender", "A mail server needs a sender address."),
     ("mail.sender", "mail.server", "Name the mail server too."),
     ("backups.place", "backups.public_keys", "Backups need a key. Create one first."),
     ("voice.turn", "voice.turn_secret", "Relays need their secret."),

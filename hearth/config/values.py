@@ -85,7 +85,7 @@ SenderAddress = Annotated[
     str,
     Meta(
         pattern=r"^[!-;=?A-~]{1,64}@[0-9A-Za-z.-]{1,185}$",
-        description="an e-mail address",
+        description="an email address",
         examples=["hearth@example.org"],
     ),
 ]
@@ -101,7 +101,7 @@ ReleaseUrl = Annotated[
     str,
     Meta(
         pattern=r"^https?://[^/?#\s]+(/\S*)?$",
-        description="an address that begins with https:// or http://",
+        description="a URL that begins with https:// or http://",
         examples=["https://example.org/hearth/latest/SHA256SUMS"],
     ),
 ]
@@ -145,8 +145,8 @@ ValkeyUrl = Annotated[
         examples=["valkey://:password@db1.example.org,db2.example.org"],
     ),
 ]
-FilePath = Annotated[Path, Meta(description="the name of a file", examples=["/etc/hearth/tls.pem"])]
-KeyFile = Annotated[Path, Meta(description="the name of a file", examples=["/etc/hearth/tls.key"])]
+FilePath = Annotated[Path, Meta(description="a file path", examples=["/etc/hearth/tls.pem"])]
+KeyFile = Annotated[Path, Meta(description="a file path", examples=["/etc/hearth/tls.key"])]
 NodeName = Annotated[
     str,
     Meta(
@@ -179,8 +179,8 @@ FileType = Annotated[
     str,
     Meta(
         pattern=r"^(\.[a-z0-9.]{1,32}|[a-z]+/(\*|[a-z0-9.+-]{1,100}))$",
-        description="a type such as image/png or image/*, an ending such as .exe, or a list of "
-        "these, in lowercase",
+        description="a type such as image/png or image/*, an extension such as .exe, or a list of these,"
+        " in lowercase",
     ),
 ]
 GuildId = Annotated[
@@ -246,7 +246,7 @@ ContactAddress = Annotated[
     str,
     Meta(
         pattern=r"^[^\s@<>,:]+@[^\s@<>,:]+\.[^\s@<>,:.]+$",
-        description="an e-mail address, such as admin@example.org",
+        description="an email address, such as admin@example.org",
         examples=["admin@example.org"],
     ),
 ]
@@ -374,9 +374,7 @@ TimeOfDay = Annotated[
 
 PeriodCount = Annotated[int, Meta(ge=0, le=10_000, description="a number from 0 to 10000")]
 
-SftpKey = Annotated[
-    Path, Meta(description="the name of a file", examples=["/etc/hearth/sftp_ed25519"])
-]
+SftpKey = Annotated[Path, Meta(description="a file path", examples=["/etc/hearth/sftp_ed25519"])]
 
 Fingerprint = Annotated[
     str,
@@ -436,9 +434,7 @@ AcmeDirectoryUrl = Annotated[
     str, Meta(pattern=r"^https://[!-.0-~]+/[!-~]*$", description="a URL that begins with https://")
 ]
 
-RootFile = Annotated[
-    Path, Meta(description="the name of a file", examples=["/etc/hearth/acme-root.pem"])
-]
+RootFile = Annotated[Path, Meta(description="a file path", examples=["/etc/hearth/acme-root.pem"])]
 
 SetupHost = Annotated[Ip, Meta(description="an IP address", examples=["192.168.1.5"])]
 

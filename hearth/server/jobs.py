@@ -120,7 +120,7 @@ async def run_periodically(seconds: float, work: Callable[[], object]) -> None:
         try:
             work()
         except Exception:
-            logger.exception("periodic work failed")
+            logger.exception("periodic job failed")
 
 
 def start_sweeps(
@@ -178,7 +178,7 @@ async def _maintain_exports(runtime: Runtime) -> None:
             await work(runtime)
             await resume_guild_exports(runtime)
         except (ApiError, OSError) as error:
-            logger.warning("exports not tidied reason=%s", error)
+            logger.warning("exports not pruned reason=%s", error)
         await asyncio.sleep(HOUR_S)
         work = prune_exports
 
@@ -220,6 +220,6 @@ async def _scrub_blobs(runtime: Runtime) -> None:
         try:
             await runtime.blobs.verify_batch()
         except StorageFullError as error:
-            logger.warning("files not compared reason=%s", error)
+            logger.warning("files not scrubbed reason=%s", error)
         except Exception:
-            logger.exception("files not compared")
+            logger.exception("files not scrubbed")

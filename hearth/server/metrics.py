@@ -29,7 +29,7 @@ def register_worker_metrics(
     counter = partial(_register, metrics, "counter")
     gauge("hearth_workers", "Processes that serve clients.",
           lambda: int(worker is None or bool(worker.sockets)))  # fmt: skip
-    counter("hearth_worker_crashes_total", "Processes that ended with an error and were replaced.",
+    counter("hearth_worker_crashes_total", "Processes that exited with an error and were replaced.",
             lambda: 0 if worker is None else worker.crashes[0])  # fmt: skip
     gauge("hearth_sessions", "Gateway sessions, including disconnected ones that can be resumed.",
           lambda: len(gateway.sessions))  # fmt: skip
@@ -42,15 +42,15 @@ def register_worker_metrics(
             lambda: server.rejected)  # fmt: skip
     counter("hearth_connections_slow_total", "Connections closed because they were too slow.",
             lambda: server.slow)  # fmt: skip
-    gauge("hearth_homes", "Guilds, private channels and users in memory.",
+    gauge("hearth_homes", "Guilds, DMs and users in memory.",
           lambda: len(runtime.aggregates))  # fmt: skip
     counter("hearth_errors_total", "Errors in the log of this process.", lambda: errors.count)
     gauge("hearth_resident_bytes", "Resident memory of this process.", resident_bytes)
-    gauge("hearth_loop_lag_seconds", "Longest delay of the event loop in the last ten seconds.",
+    gauge("hearth_loop_lag_seconds", "Maximum event loop lag in the last ten seconds.",
           lambda: lag.worst_s)  # fmt: skip
-    gauge("hearth_loop_lag_minute_seconds", "Longest delay of the event loop in the last minute.",
+    gauge("hearth_loop_lag_minute_seconds", "Maximum event loop lag in the last minute.",
           lambda: lag.worst_of_minute_s)  # fmt: skip
-    counter("hearth_processor_seconds_total", "Processor time of this process.", time.process_time)
+    counter("hearth_processor_seconds_total", "CPU time of this process.", time.process_time)
 
 
 def register_store_metrics(metrics: Metrics, runtime: Runtime, rest: HttpApp) -> None:
@@ -60,7 +60,7 @@ def register_store_metrics(metrics: Metrics, runtime: Runtime, rest: HttpApp) ->
     assert isinstance(log, LmdbLog)
     assert isinstance(metadata, SqlMetadataStore)
     gauge = partial(_register, metrics, "gauge")
-    gauge("hearth_log_queue", "Changes to messages that wait for the disk.",
+    gauge("hearth_log_queue", "Message changes waiting to be written to disk.",
           log.queue_length)  # fmt: skip
     gauge("hearth_search_lag", "Seconds by which the search index is behind.",
           lambda: runtime.search.lag_s(runtime.clock.now()))  # fmt: skip
@@ -71,7 +71,7 @@ def register_store_metrics(metrics: Metrics, runtime: Runtime, rest: HttpApp) ->
         "1 if the database or the cluster with this data could not be reached at its last use.",
         lambda: {'data="messages"': int(log.is_upstream_unavailable()), 'data="metadata"': int(metadata.is_unavailable())},
     )  # fmt: skip
-    gauge("hearth_alerts", "Alerts for operators that are not cleared.",
+    gauge("hearth_alerts", "Active operator alerts.",
           lambda: len(runtime.alerts.active()))  # fmt: skip
     gauge("hearth_damaged", "Damaged messages and files that were found.",
           lambda: len(log.damaged()) + len(runtime.blobs.damaged()))  # fmt: skip
@@ -79,7 +79,7 @@ def register_store_metrics(metrics: Metrics, runtime: Runtime, rest: HttpApp) ->
 
 def register_voice_metrics(metrics: Metrics, voice: VoiceGateway) -> None:
     """Show the state of voice, by the process that carries it. `main` is the server itself."""
-    metrics.register("hearth_voice_sessions", "gauge", "People and bots connected to voice.",
+    metrics.register("hearth_voice_sessions", "gauge", "Users and bots connected to voice.",
                  lambda: len(voice.participants))  # fmt: skip
 
     def each(name: str, kind: Literal["gauge", "counter"], text: str, field: str) -> None:
@@ -90,7 +90,7 @@ def register_voice_metrics(metrics: Metrics, voice: VoiceGateway) -> None:
     each("hearth_voice_rooms", "gauge", "Voice channels in use.", "rooms")
     each("hearth_voice_peers", "gauge", "Media connections in these channels.", "peers")
     each("hearth_voice_lag_seconds", "gauge",
-         "Longest delay of the process's event loop in the last ten seconds.", "lag_s")  # fmt: skip
+         "Maximum event loop lag of the process in the last ten seconds.", "lag_s")  # fmt: skip
     each("hearth_voice_resident_bytes", "gauge", "Resident memory of the process.",
          "resident_bytes")  # fmt: skip
     each("hearth_voice_drops_total", "counter",

@@ -81,11 +81,11 @@ def require_intact(data: Path, *, uses_postgres: bool = False) -> None:
         if page_size and _size(metadata) < (
             page_size if page_size > 1 else 65_536
         ) * int.from_bytes(head[28:32]):
-            raise StorageOpenError(f"{metadata} is cut short. {_RESTORE_HINT}")
+            raise StorageOpenError(f"{metadata} is truncated. {_RESTORE_HINT}")
     if _size(messages):
         with messages.open("rb") as file:
             if _is_truncated(file.fileno()):
-                raise StorageOpenError(f"{messages} is cut short. {_RESTORE_HINT}")
+                raise StorageOpenError(f"{messages} is truncated. {_RESTORE_HINT}")
 
 
 def require_messages(data: Path) -> None:

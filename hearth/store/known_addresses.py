@@ -55,7 +55,7 @@ class KnownAddresses:
         try:
             write_durably(self._path, msgspec.json.encode(known | {setting: address}))
         except OSError as error:  # A server also starts on a full disk.
-            logger.warning("address not noted setting=%s reason=%s", setting, error)
+            logger.warning("address not recorded setting=%s reason=%s", setting, error)
 
     def require_unchanged(self, error: StorageUnreachableError) -> None:
         """Raise `StorageOpenError` if the address that does not answer has changed."""

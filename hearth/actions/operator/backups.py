@@ -45,9 +45,9 @@ async def send_backup(scope: OperatorScope, body: BackupSendForm) -> BackupRepor
     """Make the scheduled backup now, after recording it in the operator log."""
     schedule = scope.runtime.backups.schedule
     if schedule is None:
-        text = "The server has no place for backups."
+        text = "The server has no backup destination."
         remedy = (
-            "Set place and public_keys in section [backups] of a settings file. Name this file with"
+            "Set place and public_keys in section [backups] of a config file. Name this file with"
             " --config, here and in `hearth serve`, and restart the server."
         )
         return BackupReport(backup_trouble=BackupProblem(text, remedy))

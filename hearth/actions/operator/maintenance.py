@@ -49,9 +49,9 @@ TaskName = Literal[
 _TASK_SUMMARIES: dict[TaskName, str] = {
     "doctor": "Check the server",
     "voice": "Check voice",
-    "mail": "Send a test mail",
+    "mail": "Send a test email",
     "renew": "Renew the certificate",
-    "look": "Look for a newer version",
+    "look": "Check for updates",
     "upgrade": "Install the newer version",
     "restart": "Restart the server",
     "check": "Verify all data",
@@ -60,7 +60,7 @@ _TASK_SUMMARIES: dict[TaskName, str] = {
     "stats": "Measure the data",
     "backup": "Make a backup",
     "backup_test": "Make a backup, and restore it for a test",
-    "take_over": "Take the place of backups over",
+    "take_over": "Take over the backup destination",
 }
 
 _STEP_SUMMARIES: dict[RecoveryStep, str] = {
@@ -291,7 +291,9 @@ async def _execute_task(
 
 async def _back_up(runtime: Runtime, name: str) -> list[TaskFinding]:
     if runtime.backups.schedule is None:
-        return [TaskFinding("backups", "trouble", "Backups have no place.", "Set them up first.")]
+        return [
+            TaskFinding("backups", "trouble", "No backup destination is set.", "Set them up first.")
+        ]
     run = runtime.backups.schedule.run
     report = await run(test=name == "backup_test", take_over=name == "take_over")
     problems = filter(None, (report.backup_trouble, report.test_trouble, report.place_trouble))

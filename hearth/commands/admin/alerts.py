@@ -41,7 +41,7 @@ def list_operators(operator: AdminClient) -> None:
     value = operator.call("list_operators")
     lines = [
         f"{operator['id']} {operator['username']} {operator['state']},"
-        f" {'has a' if operator['verified'] else 'no'} confirmed e-mail address"
+        f" {'has a' if operator['verified'] else 'no'} confirmed email address"
         for operator in value["operators"]
     ]
     nobody = "There are none. Add one with `hearth admin operator add USER`."

@@ -17,7 +17,7 @@ def appeal() -> None:
 @click.option("--guild", "guild_name", metavar="GUILD", help="Only the appeals of this guild.")
 @click.option("--decided", is_flag=True, help="List decided appeals instead of open ones.")
 @click.option("--before", type=int, help="Only IDs below this one.")
-@click.option("--limit", type=int, default=50, help="Maximum number, up to 100.")
+@click.option("--limit", type=int, default=50, help="Maximum number of results, up to 100.")
 @admin_command
 def list_appeals(
     operator: AdminClient, guild_name: str | None, decided: bool, before: int | None, limit: int
@@ -40,7 +40,7 @@ def _format_appeal(item: dict[str, Any]) -> Iterator[str]:
 
 @appeal.command("accept")
 @click.argument("appeal_id", metavar="APPEAL", type=int)
-@click.option("--answer", default="", help="A text that the person reads.")
+@click.option("--answer", default="", help="Message to the banned user.")
 @admin_command
 def accept_appeal(operator: AdminClient, appeal_id: int, answer: str) -> None:
     """Accept an appeal and lift the ban, also after moderators have denied it."""
@@ -51,7 +51,7 @@ def accept_appeal(operator: AdminClient, appeal_id: int, answer: str) -> None:
 
 @appeal.command("deny")
 @click.argument("appeal_id", metavar="APPEAL", type=int)
-@click.option("--answer", default="", help="A text that the person reads.")
+@click.option("--answer", default="", help="Message to the banned user.")
 @admin_command
 def deny_appeal(operator: AdminClient, appeal_id: int, answer: str) -> None:
     """Deny an appeal. The person can appeal again after 30 days."""

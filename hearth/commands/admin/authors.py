@@ -17,7 +17,7 @@ def author() -> None:
 @click.argument("guild")
 @click.option("--search", default="", help="Only authors with this text in an old name.")
 @click.option("--after", type=int, default=0, help="Only IDs above this one.")
-@click.option("--limit", type=int, default=50, help="Maximum number, up to 200.")
+@click.option("--limit", type=int, default=50, help="Maximum number of results, up to 200.")
 @admin_command
 def list_authors(operator: AdminClient, guild: str, search: str, after: int, limit: int) -> None:
     """List the authors of a guild with their claims, then the open requests."""
@@ -103,13 +103,13 @@ def link_author(operator: AdminClient, guild: str, name: str) -> None:
 @admin_command
 def erase_author(operator: AdminClient, guild: str, name: str, yes: bool) -> None:
     """Delete an author's name and messages, and keep them out of later imports of this guild."""
-    confirm(f"Delete all imported messages of {name} for good?", yes)
+    confirm(f"Delete all imported messages of {name} permanently?", yes)
     operator.show(_run_step(operator, "erase", guild, name), "The messages are being deleted.")
 
 
 @author.command("object")
 @click.argument("foreign_id", metavar="ID")
-@click.option("--lift", is_flag=True, help="Take the objection back. Nothing is restored.")
+@click.option("--lift", is_flag=True, help="Withdraw the objection. Nothing is restored.")
 @yes_option
 @admin_command
 def object_to_imports(operator: AdminClient, foreign_id: str, lift: bool, yes: bool) -> None:
@@ -121,7 +121,7 @@ def object_to_imports(operator: AdminClient, foreign_id: str, lift: bool, yes: b
         named: dict[str, int | str] = {"id": int(foreign_id)}
     except ValueError:
         named = {"slack_id": foreign_id}
-    confirm(f"Delete all imported messages of {foreign_id} for good?", yes or lift)
+    confirm(f"Delete all imported messages of {foreign_id} permanently?", yes or lift)
     value = operator.call("record_objection", {**named, "lift": lift})
     done = f"Imports leave this person out. Guilds that had the person: {value['guilds']}."
     operator.show(value, "The objection is lifted." if lift else done)

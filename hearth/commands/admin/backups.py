@@ -69,7 +69,7 @@ def backup(operator: AdminClient, directory: Path, previous: Path | None) -> Non
 @click.option(
     "--data", help="Empty or new directory for the data. Default: the server's data directory."
 )
-@click.option("--without-damaged", is_flag=True, help="Leave out damaged files, and name them.")
+@click.option("--without-damaged", is_flag=True, help="Skip damaged files, and list them.")
 @newer_option
 @revive_option
 @setup_command
@@ -136,8 +136,8 @@ def _open_bucket(config: Config, url: str) -> "S3Bucket":
 
     if config.storage.files != url:
         raise StorageOpenError(
-            f"The files of this backup are in {url}, and the backup has only their list. Set"
-            " files in section [storage] to this place, and the keys below it."
+            f"The files of this backup are in {url}, and the backup has only their list. Set files"
+            " in section [storage] to this bucket, and add its access key."
         )
     return S3Bucket(get_bucket_location(config.storage, url))
 
@@ -148,8 +148,9 @@ def _describe_file_location(config: Config, bucket: str) -> list[str]:
         return [
             f"The files stay in {bucket}, where the sizes of all were compared. `hearth admin"
             " check` compares their contents.",
-            "The server that made the backup still owns this place, so the restored one deletes no"
-            f" files there. If it replaces the other, first run: hearth files copy --to {bucket}",
+            "The server that made the backup still owns this bucket, so the restored one deletes"
+            " no files there. If it replaces the other, first run: hearth files copy --to"
+            f" {bucket}",
         ]
     if config.storage.files != "disk":
         return [f"The files are on the disk. Run: hearth files copy --to {config.storage.files}"]

@@ -11,7 +11,7 @@ from hearth.commands.formatting import format_size, pluralize
 
 
 @click.group()
-@click.option("--config", type=click.Path(path_type=Path), help="Settings file, in TOML.")
+@click.option("--config", type=click.Path(path_type=Path), help="Config file (TOML).")
 @click.option("--data", help="Data directory of the server. Default: ./data.")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON, for scripts.")
 @click.pass_context

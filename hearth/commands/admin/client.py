@@ -60,15 +60,15 @@ _ERROR_HINTS = {
     10003: "There is no such channel; `hearth admin guild show GUILD` lists channels with IDs.",
     10004: "There is no such guild; `hearth admin guild list` lists all guilds.",
     10006: "There is no such invite; `hearth admin invite list GUILD` lists a guild's invites.",
-    10007: "They are no member of that guild; `hearth admin guild join` adds them.",
+    10007: "They are not a member of that guild; `hearth admin guild join` adds them.",
     10008: "There is no such message in this channel.",
     10011: "There is no such role in this guild; `hearth admin role list GUILD` lists its roles.",
-    10013: "There is no such user; `hearth admin user list` lists people, and `bot list` bots.",
+    10013: "There is no such user; `hearth admin user list` lists users, and `bot list` bots.",
     10014: "There is no such emoji in this guild; `hearth admin emoji list GUILD` lists them.",
     10026: "They are not banned from that guild.",
     10060: "There is no such sticker; `hearth admin sticker list GUILD` lists a guild's stickers.",
     40011: "They, or their bots, own guilds. Use `guild transfer` or `guild delete` first.",
-    50002: "This command does not work for this kind of account: people and bots differ.",
+    50002: "This command does not work for this kind of account: users and bots differ.",
     50028: "@everyone and a bot's own role cannot be given or taken away.",
 }
 """Advice for operators, by error code. The API's own texts are written for programs."""
@@ -232,7 +232,9 @@ def _wrap_command(
 def pagination_options(work: Callable[P, None]) -> Callable[P, None]:
     """Give a command that lists by ID the options `--after` and `--limit`."""
     after = click.option("--after", type=int, default=0, help="Only IDs above this one.")
-    limit = click.option("--limit", type=int, default=100, help="Maximum number, up to 1000.")
+    limit = click.option(
+        "--limit", type=int, default=100, help="Maximum number of results, up to 1000."
+    )
     return after(limit(work))
 
 

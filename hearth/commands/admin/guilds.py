@@ -138,7 +138,7 @@ def export_guild(operator: AdminClient, name: str, file: Path) -> None:
 @admin_command
 def delete_guild(operator: AdminClient, name: str, yes: bool) -> None:
     """Delete a guild with its channels and messages, permanently."""
-    confirm(f"Delete {name} with all its channels and messages, for good?", yes)
+    confirm(f"Delete {name} with all its channels and messages permanently?", yes)
     value = operator.call("delete_guild_as_operator", {"guild": name})
     operator.show(value, f"{name} is deleted.")
 
@@ -149,7 +149,7 @@ def delete_guild(operator: AdminClient, name: str, yes: bool) -> None:
 @admin_command
 def erase_deleted(operator: AdminClient, name: str, yes: bool) -> None:
     """Erase what moderators have deleted in a guild, so that nobody can restore it."""
-    confirm(f"Erase the deleted channels, roles and messages of {name}, for good?", yes)
+    confirm(f"Erase the deleted channels, roles and messages of {name} permanently?", yes)
     value = operator.call("erase_deleted_as_operator", {"guild": name})
     operator.show(value, f"Everything that was deleted in {name} is erased.")
 

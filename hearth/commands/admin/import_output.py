@@ -17,8 +17,8 @@ _STATES = {
     "checked": "was checked.",
     "failed": "has failed its check.",
     "running": "is running.",
-    "paused": "is paused. Go on with `hearth admin import resume {id}`.",
-    "stopped": "has stopped. Go on with `hearth admin import resume {id}`.",
+    "paused": "is paused. Continue with `hearth admin import resume {id}`.",
+    "stopped": "has stopped. Continue with `hearth admin import resume {id}`.",
     "following": "follows new messages. End it with `hearth admin import finish {id}`.",
     "done": "is done.",
     "undoing": "is being undone.",
@@ -86,7 +86,7 @@ def format_check(run: dict[str, Any]) -> list[str]:
 
 def format_report(run: dict[str, Any]) -> list[str]:
     """Return what an import has brought and left out."""
-    imported = f"It has brought {_format_counts(run['done'])} to the community {run['guild_id']}."
+    imported = f"It has imported {_format_counts(run['done'])} to the community {run['guild_id']}."
     return [
         *format_status(run),
         imported,

@@ -34,7 +34,7 @@ _new_token_option = click.option(
     "--new-token", is_flag=True, help="Read a new bot token from standard input."
 )
 _detach_option = click.option(
-    "--detach", is_flag=True, help="Return at once, and show no progress."
+    "--detach", is_flag=True, help="Return immediately, without showing progress."
 )
 
 
@@ -213,10 +213,14 @@ def _handle_interrupt(import_id: int, has_server: bool) -> Generator[None]:
         yield
     except KeyboardInterrupt:
         if has_server:
-            message = f"The server goes on. `hearth admin import pause {import_id}` pauses it."
+            message = (
+                f"The server continues the import. `hearth admin import pause {import_id}` pauses"
+                " it."
+            )
         else:
             message = (
-                f"The import goes on with the server, or `hearth admin import resume {import_id}`."
+                "The import continues when the server starts, or with `hearth admin import resume"
+                f" {import_id}`."
             )
         click.echo(f"\n{message}", err=True)
         sys.exit(130)
@@ -246,7 +250,7 @@ def _poll(operator: AdminClient, import_id: str) -> ImportJson:
         response = {}
     if "value" not in response:
         raise click.ClickException(
-            f"The server is away. Look later with `hearth admin import status {import_id}`."
+            f"The server is unavailable. Check later with `hearth admin import status {import_id}`."
         )
     return response["value"]
 

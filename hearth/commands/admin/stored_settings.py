@@ -56,7 +56,7 @@ def list_settings(operator: AdminClient) -> None:
     lines: list[str] = []
     for name, each in stored.items():
         if each["fixed"]:
-            lines.append(f"{name} is not used: the settings file or the environment decides it")
+            lines.append(f"{name} is not used: the config file or the environment decides it")
         elif each["fault"]:
             lines.append(f"{name} is not used: {each['fault']}")
         else:
@@ -67,7 +67,7 @@ def list_settings(operator: AdminClient) -> None:
 
 @stored_settings.command("reset")
 @click.argument("names", metavar="NAME…", nargs=-1)
-@click.option("--all", "everything", is_flag=True, help="Reset all settings of the console.")
+@click.option("--all", "everything", is_flag=True, help="Reset all console settings.")
 @admin_command
 def reset_settings(operator: AdminClient, names: tuple[str, ...], everything: bool) -> None:
     """Give settings their defaults again. NAME is a section, or SECTION.KEY."""
@@ -85,5 +85,5 @@ def reset_settings(operator: AdminClient, names: tuple[str, ...], everything: bo
     reset = [name for name in dict.fromkeys(chosen) if known[name]["stored"]]
     lines = [f"{name} is reset." for name in reset]
     if any(known[name]["at_start"] for name in reset):
-        lines.append("Restart the server, so that all of this counts.")
+        lines.append("Restart the server, to apply all changes.")
     operator.show({"reset": reset}, *(lines or ["The console had no value for this."]))

@@ -28,7 +28,7 @@ def user() -> None:
 @user.command("create")
 @click.argument("name")
 @click.option("--password-stdin", is_flag=True, help="Read the password from standard input.")
-@click.option("--link", is_flag=True, help="Print a link with which the person sets a password.")
+@click.option("--link", is_flag=True, help="Print a link that lets the user set a password.")
 @setup_command
 def create_user(operator: AdminClient, name: str, password_stdin: bool, link: bool) -> None:
     """Create an account and print its first token."""
@@ -85,10 +85,10 @@ def create_token(operator: AdminClient, name: str) -> None:
 
 @user.command("reset")
 @click.argument("name", metavar="USER")
-@click.option("--remove-passkeys", is_flag=True, help="Delete the person's passkeys.")
-@click.option("--remove-sso", is_flag=True, help="Unlink the person's accounts at providers.")
+@click.option("--remove-passkeys", is_flag=True, help="Delete the user's passkeys.")
+@click.option("--remove-sso", is_flag=True, help="Unlink the user's single sign-on accounts.")
 @click.option("--remove-second-factor", is_flag=True, help="Turn off two-factor login.")
-@click.option("--remove-all", is_flag=True, help="All three, the password and the e-mail address.")
+@click.option("--remove-all", is_flag=True, help="All three, the password and the email address.")
 @admin_command
 def reset_user(
     operator: AdminClient,
@@ -141,7 +141,7 @@ def enable_user(operator: AdminClient, name: str) -> None:
 def delete_user(operator: AdminClient, name: str, purge: bool, yes: bool) -> None:
     """Delete a person and their bots, or a bot, permanently."""
     messages = " and all their messages" if purge else ""
-    confirm(f"Delete {name}{messages}, for good?", yes)
+    confirm(f"Delete {name}{messages} permanently?", yes)
     operator.call("delete_user", {"user": name, "purge": purge})
     operator.show({}, f"{name} is deleted.")
 
@@ -173,7 +173,7 @@ def show_user(operator: AdminClient, name: str) -> None:
     value = operator.call("show_account", {"user": name})
     kind = "bot" if value["bot"] else "person"
     factor = "two-factor login on" if value["mfa"] else "two-factor login off"
-    email = f"e-mail {value['email']}{'' if value['verified'] else ', not confirmed'}"
+    email = f"email {value['email']}{'' if value['verified'] else ', not confirmed'}"
     lines = [
         f"{value['id']} {value['username']}, {kind}, {value['state']},"
         f" created {value['created_at']}",

@@ -82,9 +82,11 @@ def _report_config_mismatch(active: str | None, configured: str | None) -> Findi
         return Finding(_SUBJECT, "trouble", text, remedy)
     text = (
         f"The running server sends its backups to {active}. They were not checked, because the"
-        f" settings of this command name {configured or 'no place'}."
+        f" settings of this command name {configured or 'no destination'}."
     )
-    remedy = "Name the server's settings with --config. If you have changed them, restart Hearth."
+    remedy = (
+        "Pass the server's config file with --config. If you have changed them, restart Hearth."
+    )
     return Finding(_SUBJECT, "warning", text, remedy)
 
 
@@ -119,4 +121,4 @@ def _evaluate_test_restores(
         return Finding(_SUBJECT, "trouble", text, f"Remove the cause. {remedy}")
     if 0 < settings.test_days < (wall - last.made_at.timestamp() - MAX_BACKUP_AGE_S) / DAY_S:
         return Finding(_SUBJECT, "warning", f"No backup since {last.name} was tested.", remedy)
-    return Finding(_SUBJECT, "ok", f"{last.name} was restored for a test, without a fault.")
+    return Finding(_SUBJECT, "ok", f"{last.name} was restored for a test, without errors.")

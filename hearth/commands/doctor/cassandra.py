@@ -39,7 +39,7 @@ def check_messages(address: str | None, known_id: str) -> list[Finding]:
         if error.failure is FailureKind.OPERATOR:
             remedy = "Correct the role or the settings in Cassandra, and run this check again."
             return [Finding("keyspace", "trouble", str(error), remedy)]
-        remedy = "Start the missing nodes: most copies of a keyspace must be there."
+        remedy = "Start the missing nodes: a quorum of replicas must be up."
         return [Finding("connection", "trouble", str(error), remedy)]
     finally:
         connection.close()
@@ -103,13 +103,15 @@ def _check_replication(connection: "CassandraConnection") -> Finding:
     )
     nodes = 1 + len(connection.all("SELECT peer FROM system.peers"))
     if replicas > nodes:
-        text = f"The keyspace asks for {replicas} copies of each message, but Cassandra has only"
+        text = f"The keyspace asks for {replicas} replicas of each message, but Cassandra has only"
         remedy = f"Add nodes, or set the replication of the keyspace to {nodes}."
         state = "warning" if nodes > replicas // 2 else "trouble"
         return Finding("copies", state, f"{text} {pluralize(nodes, 'node')}.", remedy)
     if replicas > 2:
-        text = f"{replicas} nodes keep each message, so messages go on without one of them."
+        text = f"{replicas} nodes keep each message, so one of them can fail."
         return Finding("copies", "ok", text)
-    text = f"Copies of each message: {replicas}. If one of their nodes fails, messages are refused."
+    text = (
+        f"Replicas of each message: {replicas}. If one of their nodes fails, messages are refused."
+    )
     remedy = "With three nodes or more, set the replication of the keyspace to 3."
     return Finding("copies", "warning", text, remedy)

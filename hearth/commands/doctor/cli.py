@@ -24,7 +24,7 @@ _STATE_LABELS = {"ok": "ok", "warning": "look", "trouble": "TROUBLE"}
 
 
 @click.group(invoke_without_command=True)
-@click.option("--config", type=click.Path(path_type=Path), help="Settings file, in TOML.")
+@click.option("--config", type=click.Path(path_type=Path), help="Config file (TOML).")
 @click.option("--data", help="Data directory of the server. Default: ./data.")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON, for scripts.")
 @click.option(
@@ -32,7 +32,7 @@ _STATE_LABELS = {"ok": "ok", "warning": "look", "trouble": "TROUBLE"}
     type=click.IntRange(1, 3600),
     default=10,
     metavar="SECONDS",
-    help="Time for all checks together. Default: 10.",
+    help="Total timeout for all checks. Default: 10.",
 )
 @click.pass_context
 def doctor(
@@ -60,7 +60,7 @@ def doctor(
 
 
 @doctor.command()
-@click.option("--config", type=click.Path(path_type=Path), help="Settings file, in TOML.")
+@click.option("--config", type=click.Path(path_type=Path), help="Config file (TOML).")
 @click.option("--data", help="Data directory of the server. Default: ./data.")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON, for scripts.")
 def voice(config: Path | None, data: str | None, as_json: bool) -> None:
@@ -76,7 +76,7 @@ def voice(config: Path | None, data: str | None, as_json: bool) -> None:
 
 @doctor.command()
 @click.argument("user", metavar="USER")
-@click.option("--config", type=click.Path(path_type=Path), help="Settings file, in TOML.")
+@click.option("--config", type=click.Path(path_type=Path), help="Config file (TOML).")
 @click.option("--data", help="Data directory of the server. Default: ./data.")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON, for scripts.")
 def push(user: str, config: Path | None, data: str | None, as_json: bool) -> None:
@@ -91,9 +91,7 @@ def push(user: str, config: Path | None, data: str | None, as_json: bool) -> Non
         response = send_admin_request(settings.server.data / "admin.sock", call)
     except OSError:
         text = f"No server is running with the data in {settings.server.data}, so nothing was sent."
-        remedy = (
-            "Start the server, or name its directory with --data or its settings with --config."
-        )
+        remedy = "Start the server, or point to it with --data or --config."
         _report([Finding("server", "trouble", text, remedy), *own], as_json)
         return
     if "error" in response:
@@ -132,7 +130,7 @@ def _report(
 
 
 @doctor.command()
-@click.option("--config", type=click.Path(path_type=Path), help="Settings file, in TOML.")
+@click.option("--config", type=click.Path(path_type=Path), help="Config file (TOML).")
 @click.option("--data", help="Data directory of the server. Default: ./data.")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON, for scripts.")
 def database(config: Path | None, data: str | None, as_json: bool) -> None:
@@ -146,7 +144,7 @@ def database(config: Path | None, data: str | None, as_json: bool) -> None:
 
 
 @doctor.command("cluster")
-@click.option("--config", type=click.Path(path_type=Path), help="Settings file, in TOML.")
+@click.option("--config", type=click.Path(path_type=Path), help="Config file (TOML).")
 @click.option("--data", help="Data directory of this node. Default: ./data.")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON, for scripts.")
 def look_at_cluster(config: Path | None, data: str | None, as_json: bool) -> None:
@@ -160,7 +158,7 @@ def look_at_cluster(config: Path | None, data: str | None, as_json: bool) -> Non
 
 
 @doctor.command("messages")
-@click.option("--config", type=click.Path(path_type=Path), help="Settings file, in TOML.")
+@click.option("--config", type=click.Path(path_type=Path), help="Config file (TOML).")
 @click.option("--data", help="Data directory of the server. Default: ./data.")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON, for scripts.")
 def look_at_messages(config: Path | None, data: str | None, as_json: bool) -> None:
@@ -177,7 +175,7 @@ def look_at_messages(config: Path | None, data: str | None, as_json: bool) -> No
 
 
 @doctor.command()
-@click.option("--config", type=click.Path(path_type=Path), help="Settings file, in TOML.")
+@click.option("--config", type=click.Path(path_type=Path), help="Config file (TOML).")
 @click.option("--data", help="Data directory of the server. Default: ./data.")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON, for scripts.")
 def counters(config: Path | None, data: str | None, as_json: bool) -> None:
@@ -194,7 +192,7 @@ def counters(config: Path | None, data: str | None, as_json: bool) -> None:
 
 @doctor.command()
 @click.argument("address")
-@click.option("--config", type=click.Path(path_type=Path), help="Settings file, in TOML.")
+@click.option("--config", type=click.Path(path_type=Path), help="Config file (TOML).")
 @click.option("--data", help="Data directory of the server. Default: ./data.")
 def mail(address: str, config: Path | None, data: str | None) -> None:
     """Send a test email to ADDRESS. Exits with 1 and the reason if that fails."""
@@ -210,20 +208,20 @@ def mail(address: str, config: Path | None, data: str | None) -> None:
     settings = load_stored_settings(settings)
     server = create_smtp_client(settings)
     if server is None:
-        raise click.ClickException("Mail is off. Set server and sender in section [mail].")
+        raise click.ClickException("Email is off. Set server and sender in section [mail].")
     logging.disable()  # The command itself tells the reason of a failure.
     name = truncate_line(settings.server.name)
-    text = f"This is a test mail from {name}. People can get mail from this server now."
-    sent = asyncio.run(server.send(render_email(address, f"Test mail from {name}", [text])))
+    text = f"This is a test email from {name}. This server can now send email."
+    sent = asyncio.run(server.send(render_email(address, f"Test email from {name}", [text])))
     if sent.result != "sent":
         raise click.ClickException(sent.reason)
-    click.echo(f"{server.endpoint} accepted the mail. Look for it in the inbox and in spam.")
+    click.echo(f"{server.endpoint} accepted the email. Check the inbox and the spam folder.")
     if settings.http.public_url is None:
-        click.echo("Set public_url in [http], so that links in mails open on other machines.")
+        click.echo("Set public_url in [http], so that links in emails open on other machines.")
 
 
 @doctor.command()
-@click.option("--config", type=click.Path(path_type=Path), help="Settings file, in TOML.")
+@click.option("--config", type=click.Path(path_type=Path), help="Config file (TOML).")
 @click.option("--data", help="Data directory of the server. Default: ./data.")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON, for scripts.")
 def sso(config: Path | None, data: str | None, as_json: bool) -> None:
@@ -237,7 +235,7 @@ def sso(config: Path | None, data: str | None, as_json: bool) -> None:
 
 
 @doctor.command("files")
-@click.option("--config", type=click.Path(path_type=Path), help="Settings file, in TOML.")
+@click.option("--config", type=click.Path(path_type=Path), help="Config file (TOML).")
 @click.option("--data", help="Data directory of the server. Default: ./data.")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON, for scripts.")
 def look_at_files(config: Path | None, data: str | None, as_json: bool) -> None:
@@ -272,9 +270,7 @@ def _diagnose_voice(config: "Config") -> "tuple[Sequence[Finding], Sequence[Medi
         response = send_admin_request(config.server.data / "admin.sock", call)
     except OSError:
         text = f"No server is running with the data in {config.server.data}, so no port was tested."
-        remedy = (
-            "Start the server, or name its directory with --data or its settings with --config."
-        )
+        remedy = "Start the server, or point to it with --data or --config."
         clock = check_clock(None, int(now_s * 1000), is_clock_synchronized())
         return [Finding("server", "trouble", text, remedy), *clock, *local], []
     if "error" in response:

@@ -17,7 +17,7 @@ def check_clock(newest_ms: int | None, now_ms: int, synchronized: bool | None) -
                 "clock",
                 "trouble",
                 f"The clock is {late:.0f} s behind the newest stored message or object.",
-                "Synchronise the clock: timedatectl set-ntp true.",
+                "Synchronize the clock: timedatectl set-ntp true.",
             )
         ]
     if synchronized is False:
@@ -25,13 +25,13 @@ def check_clock(newest_ms: int | None, now_ms: int, synchronized: bool | None) -
             Finding(
                 "clock",
                 "warning",
-                "The system does not synchronise its clock.",
+                "The system does not synchronize its clock.",
                 "Certificates and the codes of authenticator apps need the right time."
                 " Run `timedatectl set-ntp true`.",
             )
         ]
     text = (
-        "The system synchronises its clock."
+        "The system synchronizes its clock."
         if synchronized
         else "The clock matches the stored data."
     )

@@ -21,7 +21,7 @@ _MISSING_ROLE_EFFECTS = {
     "gateway": "clients cannot connect",
     "rest": "all requests are refused",
     "voice": "nobody can talk in calls",
-    "jobs": "no node can be the owner",
+    "jobs": "no node can be the leader",
 }
 """The effect if no node has a role."""
 
@@ -70,7 +70,7 @@ def format_node(status: ClusterStatus, node: NodeStatus) -> str:
 def check_cluster(config: Config) -> list[Finding]:
     """Check the cluster of this machine."""
     if config.cluster.address is None:
-        text = "This server is no cluster: address in section [cluster] is not set."
+        text = "This server is not part of a cluster: address in section [cluster] is not set."
         return [Finding("node", "ok", text)]
     status = fetch_cluster_status(config.server.data)
     if status is None:
@@ -90,10 +90,10 @@ def evaluate_cluster(status: ClusterStatus, expected: tuple[str, ...]) -> list[F
         remedy = "Another node takes over within 5 seconds, if most nodes that vote run."
         if status.lost_voters:
             remedy = f"Start Hearth at {' and '.join(status.lost_voters)}, or repair the network."
-        findings.append(Finding("owner", "trouble", "The cluster has no owner now.", remedy))
+        findings.append(Finding("owner", "trouble", "The cluster has no leader now.", remedy))
     else:
         leader = names.get(status.owner, "The node")
-        findings.append(Finding("owner", "ok", f"{leader} at {status.owner} is the owner."))
+        findings.append(Finding("owner", "ok", f"{leader} at {status.owner} is the leader."))
     findings += [
         Finding(
             "nodes",
@@ -151,7 +151,7 @@ def _check_counters(status: ClusterStatus) -> list[Finding]:
     lacking = [name for name, has in candidates.items() if not has and any(candidates.values())]
     remedy = "Set counters in section [storage] there, as on the other nodes."
     return [
-        Finding("counters", "warning", f"{name} would forget failed log-ins and quotas.", remedy)
+        Finding("counters", "warning", f"{name} would forget failed logins and quotas.", remedy)
         for name in lacking
     ]
 
@@ -165,20 +165,23 @@ def _check_connections(status: ClusterStatus) -> list[Finding]:
             text = f"{node.name} at {node.address} accepts no connection from this node."
             remedy = "Allow TCP with this port between all nodes, and update Hearth there."
         elif node.work.lag_s is None and status.owner is not None:
-            text = f"{node.name} does not reach the owner, so it serves nobody."
+            text = f"{node.name} does not reach the leader, so it serves nobody."
             remedy = (
-                "If it has just started, wait a few seconds. Otherwise, update the owner if it is"
-                f" older, and allow TCP from there to {status.owner}."
+                "If it has just started, wait a few seconds. Otherwise, update the leader if it"
+                f" is older, and allow TCP from there to {status.owner}."
             )
         elif (lag_s := node.work.lag_s or 0.0) > MAX_LAG_S:
             text = f"{node.name} gets events {lag_s:.1f} s late."
-            remedy = "If all nodes are late, give the owner a machine of its own. Else add workers."
+            remedy = (
+                "If all nodes are late, give the leader a dedicated machine. Otherwise, add"
+                " workers."
+            )
         else:
             continue
         findings.append(Finding("links", "warning" if is_served else "trouble", text, remedy))
     if findings or not is_served:
         return findings
-    return [Finding("links", "ok", "All running nodes reach the owner.")]
+    return [Finding("links", "ok", "All running nodes reach the leader.")]
 
 
 def _check_roles(status: ClusterStatus) -> list[Finding]:
@@ -223,7 +226,7 @@ def _check_quorum(status: ClusterStatus) -> Finding:
     spare = voters - (voters + len(status.lost_voters)) // 2 - 1
     if spare > 0:
         several = "any of them" if spare == 1 else f"any {spare} of them"
-        return Finding("votes", "ok", f"{voters} nodes vote. The others go on without {several}.")
+        return Finding("votes", "ok", f"{voters} nodes vote. The cluster can lose {several}.")
     text = f"{voters} of {len(status.nodes)} running nodes vote. If one fails, nobody takes over."
     remedy = "Run at least three nodes. New ones vote after about 10 seconds."
     if status.lost_voters:

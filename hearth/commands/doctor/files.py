@@ -56,7 +56,7 @@ def _check_transfer(config: Config) -> list[Finding]:
         return []
     text = f"The move of files from {move.source} to {move.target} is not finished."
     return [
-        Finding("move", "warning", text, "Let the server run, and keep both places until then.")
+        Finding("move", "warning", text, "Let the server run, and keep both backends until then.")
     ]
 
 
@@ -134,7 +134,7 @@ def _check_clock(location: BucketLocation, started_at: float, written_at: float)
     skew_s = max(int(started_at) - written_at, written_at - time.time(), 0.0)
     if skew_s > MAX_CLOCK_SKEW_S:
         text = f"The clocks of this machine and of {location.endpoint} differ by {skew_s:.0f} s."
-        remedy = "Synchronise the clock: timedatectl set-ntp true. From 15 minutes on, S3 refuses."
+        remedy = "Synchronize the clock: timedatectl set-ntp true. From 15 minutes on, S3 refuses."
         return Finding("clock", "warning", text, remedy)
     return Finding("clock", "ok", f"The clocks of this machine and of {location.endpoint} agree.")
 

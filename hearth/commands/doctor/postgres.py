@@ -75,7 +75,7 @@ def check_database(address: str | None) -> list[Finding]:
             )
             problems.append(Finding("privileges", "warning", text, remedy))
         version = connection.info.server_version // 10_000
-        text = f"PostgreSQL {version}, the encoding and the rights of the user are as needed."
+        text = f"PostgreSQL {version}, the encoding and the user's privileges are correct."
         findings += problems or [Finding("database", "ok", text)]
         assert row is not None
         findings.append(_check_clock(row[0] - started_at - elapsed_s / 2))
@@ -90,7 +90,7 @@ def _check_clock(ahead_s: float) -> Finding:
         return Finding("clock", "ok", "The clocks of both machines agree.")
     side = "ahead of" if ahead_s > 0 else "behind"
     text = f"The clock of the database's machine is {abs(ahead_s):.0f} s {side} this one."
-    remedy = "Synchronise the clocks of both machines: timedatectl set-ntp true."
+    remedy = "Synchronize the clocks of both machines: timedatectl set-ntp true."
     return Finding("clock", "warning", text, remedy)
 
 

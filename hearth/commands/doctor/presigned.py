@@ -50,7 +50,7 @@ async def check_presigned(location: BucketLocation, config: Config) -> list[Find
             " S3 server must pass on the Host header and the path unchanged."
         )
         findings.append(
-            Finding("address", "trouble", f"Signed addresses fail at {origin}: {error}.", remedy)
+            Finding("address", "trouble", f"Signed URLs fail at {origin}: {error}.", remedy)
         )
     finally:
         with suppress(StorageUnavailableError):

@@ -28,7 +28,7 @@ def check_contact(contact: str | None) -> list[Finding]:
             "warning",
             "Push services get no address to contact you, so Apple refuses notifications"
             " to iPhones and Safari.",
-            "Set contact in [push] to your e-mail address, then restart Hearth.",
+            "Set contact in [push] to your email address, then restart Hearth.",
             advice="contact",
         )
     ]

@@ -81,7 +81,7 @@ def evaluate_memory(root: Path, pid: int) -> list[Finding]:
     """Judge the memory of a process, by the files in `proc` and `sys` below `root`."""
     machine = _read_counters(root / "proc/meminfo")
     if "MemAvailable" not in machine:
-        text = "This system does not tell how much memory is available."
+        text = "This system does not report how much memory is available."
         return [Finding("memory", "warning", text, "Mount /proc for Hearth.")]
     free, total = machine["MemAvailable"] * 1024, machine["MemTotal"] * 1024
     remedy = "Stop other programs, add memory, or lower workers in [server]."
@@ -98,9 +98,9 @@ def evaluate_memory(root: Path, pid: int) -> list[Finding]:
     findings = [Finding("memory", "ok", text)]
     if free < LOW_MEMORY_BYTES:
         state = "trouble" if free < CRITICAL_MEMORY_BYTES else "warning"
-        findings = [Finding("memory", state, f"{text} The system may end Hearth.", remedy)]
+        findings = [Finding("memory", state, f"{text} The system may kill Hearth.", remedy)]
     if groups and (kills := _read_counters(groups[0] / "memory.events").get("oom_kill")):
-        text = f"Processes that the system ended here for lack of memory: {kills}."
+        text = f"Processes that the system killed here for lack of memory: {kills}."
         findings.append(Finding("kills", "warning", text, remedy))
     return findings
 

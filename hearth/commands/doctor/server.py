@@ -63,7 +63,7 @@ def _check_state(config: Config) -> list[Finding]:
     if config.cluster.address is None:
         require_intact(data, uses_postgres=config.storage.metadata is not None)
     text = f"No server is running with the data in {data}, so some checks are incomplete."
-    remedy = "Start the server, or name its directory with --data or its settings with --config."
+    remedy = "Start the server, or point to it with --data or --config."
     return [Finding("server", "warning", text, remedy)]
 
 
@@ -99,8 +99,8 @@ def check_operators(config: Config) -> list[Finding]:
         return [Finding("operators", "warning", text, remedy)]
     text = f"Alerts go to {', '.join(verified)}."
     if config.mail.server is not None and not any(verified.values()):
-        text += " No operator has a confirmed e-mail address, so no alert is mailed."
-        remedy = "Add an address in your account's settings, and open the link in the mail."
+        text += " No operator has a confirmed email address, so no alerts are emailed."
+        remedy = "Add an address in your account's settings, and open the link in the email."
         return [Finding("operators", "warning", text, remedy)]
     return [Finding("operators", "ok", text)]
 

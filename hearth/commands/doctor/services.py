@@ -10,20 +10,20 @@ from hearth.config import Config
 def check_mail(config: Config) -> list[Finding]:
     """Connect to the mail server and log in, without an email."""
     if config.mail.server is None:
-        text = "Mail is off, so nobody gets alerts or a link for a new password by mail."
+        text = "Email is off, so nobody gets alerts or password reset links by email."
         remedy = "Set server and sender in section [mail]."
         return [Finding("mail", "warning", text, remedy, advice="mail")]
     from hearth.server.notifications.email import create_smtp_client
 
     server = create_smtp_client(config)
     assert server is not None
-    test = "`hearth doctor mail ADDRESS` sends a test mail."
+    test = "`hearth doctor mail ADDRESS` sends a test email."
     if fault := asyncio.run(server.check()):
         return [Finding("mail", "trouble", fault, f"After the change, {test}")]
-    what = "the connection" if config.mail.user is None else "the log-in"
+    what = "the connection" if config.mail.user is None else "the login"
     findings = [Finding("mail", "ok", f"{server.endpoint} accepts {what}. {test}")]
     if config.http.public_url is None:
-        text = "Links in mails may not open on other machines."
+        text = "Links in emails may not open on other machines."
         findings.append(Finding("links", "warning", text, "Set public_url in [http]."))
     return findings
 

@@ -21,8 +21,8 @@ def check_sso(config: Config) -> list[Finding]:
     origin = build_runtime_settings(config, b"").origin
     findings: list[Finding] = []
     if providers and config.http.public_url is None:
-        text = f"public_url is not set, so providers send people back to {origin}."
-        remedy = "Set public_url in [http] to the address that people open."
+        text = f"public_url is not set, so providers redirect users to {origin}."
+        remedy = "Set public_url in [http] to the URL that users open."
         findings.append(Finding("sso", "warning", text, remedy))
     for id, provider in providers.items():
         findings += asyncio.run(_check_provider(id, provider, redirect_uri(origin, id)))
@@ -49,7 +49,7 @@ async def _check_provider(id: str, provider: OidcClient, callback_url: str) -> l
         text = "The provider has no key for RS256, ES256 or a related algorithm."
         findings.append(Finding(subject, "trouble", text, "Choose such a key for this client."))
     if "S256" not in (discovery.code_challenge_methods_supported or ()):
-        text = "The provider does not say that it checks PKCE. Log-ins can work without it."
+        text = "The provider does not say that it checks PKCE. Logins can work without it."
         remedy = "Turn on PKCE with S256 for this client, if the provider has it."
         findings.append(Finding(subject, "warning", text, remedy))
     problem = describe_token_error(status, response)
@@ -60,5 +60,5 @@ async def _check_provider(id: str, provider: OidcClient, callback_url: str) -> l
     elif problem != "invalid_grant":
         text = f"The client could not be tested. The provider answers: {problem}."
         findings.append(Finding(subject, "warning", text, remedy))
-    text = f"The provider must allow this redirect address: {callback_url}"
+    text = f"The provider must allow this redirect URL: {callback_url}"
     return [*findings, Finding(subject, "ok", text)]

@@ -45,7 +45,8 @@ def _https_hint(config: Config) -> str:
         return "Set names in [tls] to your domain or IP address. See docs/install/https.md."
     program = identify_proxy(obstacle.program) or obstacle.program or "Another program"
     return (
-        f"{program} has port {port}. Put Hearth behind it: `hearth proxy DOMAIN` prints the lines."
+        f"{program} has port {port}. Put Hearth behind it: `hearth proxy DOMAIN` prints the"
+        " configuration."
     )
 
 
@@ -63,7 +64,7 @@ def _check_issued(config: Config, wall: float) -> list[Finding]:
     remedy = "Start the server: it gets a new certificate by itself."
     reason = ""
     if failure is not None:
-        reason = f" The try at {_format_time(failure.wall)} failed: {failure.text}"
+        reason = f" The attempt at {_format_time(failure.wall)} failed: {failure.text}"
         then = _format_time(failure.wall + failure.pause_s)
         remedy = f"{failure.remedy} Hearth tries again at {then}, or after a restart."
     if certificate is None or not {*config.tls.names} <= {*certificate_hosts(certificate)}:

@@ -84,7 +84,7 @@ def _evaluate(check: RelayCheck, routes: Sequence[MediaRoute], own: Collection[s
             f"{check.url} treats a new password as expired: its clock is ahead, or this machine's"
             " clock is behind."
         )
-        remedy = "Compare the clocks (date -u), and synchronise both: timedatectl set-ntp true."
+        remedy = "Compare the clocks (date -u), and synchronize both: timedatectl set-ntp true."
     elif trial.state == "refused":
         text = f"{check.url} rejects the password: it has another secret ({trial.why})."
         remedy = (

@@ -33,9 +33,7 @@ def _check_release(config: Config) -> Finding:
     try:
         newest = asyncio.run(fetch_latest_version(url, get_release_route(config)))
     except ReleaseFetchError as error:
-        return Finding(
-            _SUBJECT, "warning", str(error), "Open the address, and correct the setting."
-        )
+        return Finding(_SUBJECT, "warning", str(error), "Open the URL, and correct the setting.")
     if version_key(newest) > version_key(__version__):
         return Finding(_SUBJECT, "warning", format_update_notice(newest), upgrade_instructions())
     return Finding(_SUBJECT, "ok", f"This is Hearth {__version__}, and there is no newer release.")
@@ -59,7 +57,7 @@ def _check_data(config: Config) -> list[Finding]:
         remedy = "Start the newer version, or run `hearth rollback`."
         return [Finding(_SUBJECT, "trouble", text, remedy)]
     if schema and schema != known_schema():
-        text = "The data are from an earlier version. The next start changes their form."
+        text = "The data are from an earlier version. The next start migrates them."
         if config.updates.snapshot:
             return [Finding(_SUBJECT, "ok", f"{text} It makes a snapshot first.")]
         remedy = "Run `hearth admin backup` with the earlier version first."

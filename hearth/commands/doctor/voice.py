@@ -172,8 +172,8 @@ def check_routes(
                     "way",
                     "warning",
                     f"{format_route(route)} does not answer from here: {result}.",
-                    "Many routers block this way from the inside. Open /voice-check of this server"
-                    " in another network, for example on a phone without Wi-Fi.",
+                    "Many routers block this route from inside the network. Open /voice-check of"
+                    " this server in another network, for example on a phone without Wi-Fi.",
                 )
             )
     return findings

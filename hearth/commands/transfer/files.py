@@ -26,9 +26,9 @@ def files() -> None:
 
 @files.command()
 @click.option("--to", required=True, metavar="PLACE", help="disk, or s3://BUCKET/PREFIX.")
-@click.option("--config", type=click.Path(path_type=Path), help="Settings file, in TOML.")
+@click.option("--config", type=click.Path(path_type=Path), help="Config file (TOML).")
 @click.option("--data", help="Data directory of the server. Default: ./data.")
-@click.option("--without-damaged", is_flag=True, help="Leave out damaged files, and name them.")
+@click.option("--without-damaged", is_flag=True, help="Skip damaged files, and list them.")
 def copy(to: str, config: Path | None, data: str | None, without_damaged: bool) -> None:
     """Copy all files to another place, and compare every copy with its hash.
 
@@ -110,7 +110,7 @@ def _print_result(result: "FileCopyResult", current: str, to: str, without_damag
     for name in result.damaged:
         click.echo(f"File {name} is damaged in {current} and was not copied.")
     if result.damaged and not without_damaged:
-        raise click.ClickException("--without-damaged goes on without these files.")
+        raise click.ClickException("--without-damaged continues without these files.")
 
 
 async def _prepare(config: Config, current: str, to: str) -> str:

@@ -26,7 +26,7 @@ def messages() -> None:
     metavar="PLACE",
     help="disk, cassandra for the address in the settings, or an address.",
 )
-@click.option("--config", type=click.Path(path_type=Path), help="Settings file, in TOML.")
+@click.option("--config", type=click.Path(path_type=Path), help="Config file (TOML).")
 @click.option("--data", help="Data directory of the server. Default: ./data.")
 def copy(to: str, config: Path | None, data: str | None) -> None:
     """Copy all messages to another place, and compare both by hash. Stop the server first.

@@ -21,12 +21,12 @@ _STORAGE_ENV_VARS = "HEARTH_STORAGE_METADATA", "HEARTH_STORAGE_MESSAGES", "HEART
 
 
 @click.command()
-@click.option("--config", type=click.Path(path_type=Path), help="Present settings file, in TOML.")
+@click.option("--config", type=click.Path(path_type=Path), help="Current config file (TOML).")
 @click.option(
-    "--to", "later", required=True, type=click.Path(path_type=Path), help="New settings file."
+    "--to", "later", required=True, type=click.Path(path_type=Path), help="New config file."
 )
 @click.option("--data", help="Data directory of the server, if the files do not name it.")
-@click.option("--without-damaged", is_flag=True, help="Leave out damaged files, and name them.")
+@click.option("--without-damaged", is_flag=True, help="Skip damaged files, and list them.")
 def move(config: Path | None, later: Path, data: str | None, without_damaged: bool) -> None:
     """Move metadata, messages and files to the places in other settings, and compare both sides.
 
@@ -113,11 +113,11 @@ def _validate(
     given = [name for name in _STORAGE_ENV_VARS if name in os.environ]
     if given:
         raise click.ClickException(
-            f"The environment variable {given[0]} replaces the value in both settings files. Unset"
+            f"The environment variable {given[0]} replaces the value in both config files. Unset"
             " it for this command."
         )
     raise click.ClickException(
-        "Both settings files name the same places for metadata, messages and files, so there is"
+        "Both config files name the same backends for metadata, messages and files, so there is"
         " nothing to move."
     )
 
@@ -141,5 +141,6 @@ def _switch(folder: Path) -> None:
     moved = switch_stores(folder, time.strftime("%Y-%m-%d"))
     click.echo(f"The server has moved. Start it with the settings in {moved.later}.")
     click.echo(
-        f"The earlier data are in {folder / PRE_TRANSFER_DIR}. Delete them once you are content."
+        f"The earlier data are in {folder / PRE_TRANSFER_DIR}. Delete them once you have checked"
+        " the result."
     )

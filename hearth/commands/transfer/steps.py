@@ -142,12 +142,12 @@ class StorageTransfer:
         if bool(read_keyspace_id(self._data)) is (now.messages is None):
             where = "on this disk" if now.messages else "in Cassandra"
             raise StorageOpenError(
-                f"The messages of {self._data} are {where}, but the present settings say otherwise."
-                " Name the settings of the running server with --config."
+                f"The messages of {self._data} are {where}, but the current settings say"
+                " otherwise. Name the settings of the running server with --config."
             )
         if now.files != (backend := self._get_file_backend()):
             raise StorageOpenError(
-                f"The files of {self._data} are in {backend}, but the present settings name"
+                f"The files of {self._data} are in {backend}, but the current settings name"
                 f" {now.files}. Name the settings of the running server with --config."
             )
         if "metadata" in self._parts and self._target.metadata is not None:
@@ -283,9 +283,9 @@ class StorageTransfer:
             owner = None if found is None else msgspec.json.decode(found, type=BucketClaim).owner
             if owner is not None and owner not in ours:
                 raise StorageOpenError(
-                    f"The files of another server are in {self._target.files}. Name another place in"
-                    " files in section [storage] of the new settings. If that server is gone,"
-                    f" delete the object {CLAIM_KEY} there."
+                    f"The files of another server are in {self._target.files}. Name another bucket"
+                    " or prefix in files in section [storage] of the new settings. If that server"
+                    f" is gone, delete the object {CLAIM_KEY} there."
                 )
             # A bucket that is ours keeps its owner, because this move may never be completed.
             claim = (

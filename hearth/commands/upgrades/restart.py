@@ -41,7 +41,7 @@ def restart_server(data: Path, program: Path) -> None:
     parent = _parent_pid(old.pid)
     # Workers are forks of their launcher, which is the process that stays.
     main = parent if _read_proc(parent, "cmdline") == _read_proc(old.pid, "cmdline") else old.pid
-    click.echo("The server restarts. If its data must change form, it makes a snapshot first.")
+    click.echo("The server restarts. If its data need a migration, it makes a snapshot first.")
     os.kill(old.pid, RESTART_SIGNAL)
     deadline = time.monotonic() + SHUTDOWN_TIMEOUT_S
     while (current := _inspect_admin_socket(data)) in (old, None):

@@ -23,7 +23,7 @@ _SECURITY_SUBJECTS = (
     "passwords",
     "authenticators",
     "passkeys",
-    "log-ins and tokens",
+    "logins and tokens",
     "bans",
     "roles",
     "members",
@@ -34,7 +34,7 @@ _SECURITY_SUBJECTS = (
 
 
 @click.command()
-@click.option("--config", type=click.Path(path_type=Path), help="Settings file, in TOML.")
+@click.option("--config", type=click.Path(path_type=Path), help="Config file (TOML).")
 @click.option("--data", help="Data directory of the server. Default: ./data.")
 @yes_option
 def rollback(config: Path | None, data: str | None, yes: bool) -> None:
@@ -81,7 +81,7 @@ def _roll_back(config: Config, program: "Executable | None", yes: bool) -> None:
         if program is not None and previous is not None and metadata.schema() <= previous.schema:
             if not follows:
                 confirm(f"Return to version {previous.version}? All data stay as they are.", yes)
-                click.echo("The data did not change form, so they stay as they are.")
+                click.echo("The data were not migrated, so they stay as they are.")
             program.roll_back()
             click.echo(f"{program.path} is version {previous.version} again. Start the server.")
             return
@@ -152,7 +152,9 @@ def _format_report(data: Path, plan: "RollbackPlan") -> list[str]:
         and (change.changed or change.deleted or change.subject == "bans")
         for change in plan.changes or ()
     ):
-        lines.append("Old passwords, log-ins and rights are valid again. Repeat bans and removals.")
+        lines.append(
+            "Old passwords, logins and permissions are valid again. Repeat bans and removals."
+        )
     if plan.objections_lost:
         lines.append("Newer objections to imports are lost, because of damage. Enter them again.")
         lines.append("Deleted accounts may be back. Delete them again.")

@@ -22,7 +22,7 @@ _MAX_SIGNATURE_BYTES = 16 << 10
 
 @click.command()
 @click.argument("file", type=click.Path(path_type=Path))
-@click.option("--config", type=click.Path(path_type=Path), help="Settings file, in TOML.")
+@click.option("--config", type=click.Path(path_type=Path), help="Config file (TOML).")
 @click.option("--data", help="Data directory of the server. Default: ./data.")
 def upgrade(file: Path, config: Path | None, data: str | None) -> None:
     """Verify the signature of a new executable, install it, and restart the server."""
@@ -34,7 +34,9 @@ def upgrade(file: Path, config: Path | None, data: str | None) -> None:
     settings = load_config(config, data)
     require_data(settings)
     if not file.is_file():
-        raise click.ClickException(f"{file} is no file. Name the executable that you downloaded.")
+        raise click.ClickException(
+            f"{file} is not a file. Name the executable that you downloaded."
+        )
     with report_errors(settings):
         path = get_executable()
         if path is None:
@@ -86,8 +88,8 @@ def _check_version(file: Path, candidate: Path) -> str:
     if match is None:
         reason = f" ({escape_and_indent(result.stderr.strip())})" if result.stderr.strip() else ""
         raise click.ClickException(
-            f"{file} is no Hearth that runs on this machine{reason}. Download the executable for"
-            f" Linux on {os.uname().machine}."
+            f"{file} is not a Hearth executable that runs on this machine{reason}. Download the"
+            f" executable for Linux on {os.uname().machine}."
         )
     if version_key(match[1]) < version_key(__version__):
         raise click.ClickException(

@@ -14,7 +14,7 @@ def version_key(version: str) -> tuple[int, ...]:
     """Return a value that is greater for later versions. Raises ValueError for other text."""
     match = re.fullmatch(VERSION_PATTERN, version, re.ASCII)
     if match is None:
-        raise ValueError(f"{version!r} is no version")
+        raise ValueError(f"{version!r} is not a version")
     numbers, stage, number, dev = match.groups()
     release = [*map(int, numbers.split(".")), 0, 0][:4]
     stage = "dev" if stage is None and dev is not None else stage

@@ -115,7 +115,7 @@ class _Response(NamedTuple):
         try:
             return msgspec.json.decode(self.body, type=kind)
         except ValueError:
-            raise AcmeError("its reply is not ACME") from None
+            raise AcmeError("its response is not ACME") from None
 
     def raise_for_status(self) -> None:
         """Raise AcmeFailed if this is an error."""
@@ -278,7 +278,7 @@ class AcmeClient:
 
     async def _send(self, method: str, url: str, data: bytes | None = None) -> _Response:
         if not url.startswith("https://"):
-            raise AcmeError("it names an address without HTTPS")
+            raise AcmeError("it names a URL without HTTPS")
         headers = {} if data is None else {"Content-Type": "application/jose+json"}
         async with self._http.request(
             method, url, data=data, headers=headers, allow_redirects=False
@@ -287,7 +287,7 @@ class AcmeClient:
             async for chunk in response.content.iter_any():
                 body += chunk
                 if len(body) > MAX_RESPONSE_BYTES:
-                    raise AcmeError("its reply is too long")
+                    raise AcmeError("its response is too long")
         self._nonce = response.headers.get("Replay-Nonce", self._nonce)
         return _Response(response.status, response.headers, body)
 
@@ -295,7 +295,7 @@ class AcmeClient:
 def _location(response: _Response) -> str:
     response.raise_for_status()
     if "Location" not in response.headers:
-        raise AcmeError("its reply is not ACME")
+        raise AcmeError("its response is not ACME")
     return response.headers["Location"]
 
 

@@ -46,8 +46,8 @@ class LocalCa:
             key = certificate = None
         if certificate is None or key is None or certificate.public_key() != key.public_key():
             raise CertificateError(
-                f"The authority {file} or its key is damaged. Restore both from a backup, or delete"
-                " both to create a new authority."
+                f"The certificate authority {file} or its key is damaged. Restore both from a"
+                " backup, or delete both to create a new authority."
             )
         return cls(certificate, key)
 

@@ -70,7 +70,7 @@ async def run_backup(
             report.backup_trouble = describe_backup_error(error)
         else:
             problem = describe_backup_error(error)
-            text = f"Older backups were not compared and thinned. {problem.text}"
+            text = f"Older backups were not verified and pruned. {problem.text}"
             report.place_trouble = BackupProblem(text, problem.remedy)
     return report
 

@@ -260,9 +260,13 @@ class RecoveryManager:
         if not process_task.cancelled():
             return process_task.result()
         if self._canceled.is_set():
-            return RestoreResponse([error_finding("An operator has cancelled this.", _UNCHANGED)])
+            return RestoreResponse([error_finding("An operator has canceled this.", _UNCHANGED)])
         return RestoreResponse(
-            [error_finding("The place does not answer.", "Check its address, and try again.")]
+            [
+                error_finding(
+                    "The destination does not respond.", "Check its address, and try again."
+                )
+            ]
         )
 
     async def _expire(self) -> None:
@@ -386,14 +390,16 @@ def _resolve_destination(config: Config, given: dict[str, Any]) -> BackupsConfig
     """
     if not given:
         if config.backups.place is None:
-            raise StorageOpenError("Backups have no place. Enter the place that has them.")
+            raise StorageOpenError(
+                "No backup destination is set. Enter the one that has your backups."
+            )
         return config.backups
     if "backups.place" in get_locked_settings(config):
-        raise StorageOpenError("The settings file or the environment decides the place of backups.")
+        raise StorageOpenError("The config file or the environment decides the backup destination.")
     if not given.keys() <= set(DESTINATION_SETTINGS) - {"backups.public_keys"} or not given.get(
         "backups.place"
     ):
-        raise StorageOpenError("Enter the address of the place, and its access.")
+        raise StorageOpenError("Enter the destination's URL and credentials.")
     # No secret of the present place goes to another one. Reading needs no public key.
     typed, faults = apply_stored(replace(config, backups=BackupsConfig(public_keys=("",))), given)
     if faults:
@@ -432,13 +438,13 @@ def find_rollback_target(config: Config) -> tuple[Executable, PreviousVersion]:
     if config.cluster.address is not None:
         raise StorageOpenError("The console cannot roll a cluster back.")
     if path is None or not os.access(path.resolve().parent, os.W_OK):
-        raise StorageOpenError("This server cannot replace its own program.")
+        raise StorageOpenError("This server cannot replace its own executable.")
     if (previous := Executable(path).previous()) is None:
-        raise StorageOpenError("The earlier program is not there.")
+        raise StorageOpenError("The earlier executable is not there.")
     if not known_schema() <= previous.schema:
         upgrade = snapshot.read_last_upgrade(config.server.data)
         if upgrade is None or upgrade.after != known_schema() or upgrade.before - previous.schema:
-            raise StorageOpenError("There is no snapshot that the earlier program can open.")
+            raise StorageOpenError("There is no snapshot that the earlier executable can open.")
         if _uses_external_storage(config):
             raise StorageOpenError("The console cannot roll back data on storage servers.")
     return Executable(path), previous

@@ -87,7 +87,7 @@ async def _fetch(
         keys = age.read_private_keys(io.BytesIO(request.key.encode()), "")
     except RepositoryError:
         return RestoreResponse(
-            [error_finding("This is no private key, or it has a typing error.", _KEY_HINT)]
+            [error_finding("This is not a private key, or it has a typo.", _KEY_HINT)]
         )
     matching = sorted(set(record.public_keys) & set(map(age.derive_public_key, keys)))
     if not matching:

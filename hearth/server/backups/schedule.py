@@ -171,7 +171,7 @@ async def _disable(runtime: Runtime, data: Path) -> None:
     if await asyncio.to_thread(os.path.exists, data / DISABLED_MARKER):
         return
     if await asyncio.to_thread(os.path.exists, data / BACKUP_STATE_FILE):
-        text = "Backups have stopped: the server was started without a place for them."
+        text = "Backups have stopped: the server was started without a backup destination."
         remedy = (
             "Start it with the settings that have section [backups]: hearth serve --config FILE."
             f" If you want no more backups, run: hearth admin alert clear {DISABLED_ALERT}"
@@ -259,15 +259,15 @@ class BackupScheduler:
         metrics.register("hearth_backup_last_success_timestamp_seconds", "gauge",
                      "Time of the newest backup, or 0.", lambda: self._state.made_at)  # fmt: skip
         metrics.register("hearth_backup_last_test_timestamp_seconds", "gauge",
-                     "Time of the newest test restore without a fault, or 0.",
+                     "Time of the latest successful test restore, or 0.",
                      lambda: self._state.passed_at)  # fmt: skip
-        metrics.register("hearth_backups_kept", "gauge", "Backups at the place.",
+        metrics.register("hearth_backups_kept", "gauge", "Backups at the destination.",
                      lambda: self._state.count)  # fmt: skip
         metrics.register("hearth_backup_running", "gauge", "1 while a backup or its test runs.",
                      lambda: int(self._process is not None))  # fmt: skip
         metrics.register("hearth_backup_duration_seconds", "gauge",
                      "Duration of the last run.", lambda: self._duration_s)  # fmt: skip
-        metrics.register("hearth_backup_sent_bytes_total", "counter", "Bytes sent to the place.",
+        metrics.register("hearth_backup_sent_bytes_total", "counter", "Bytes uploaded to the destination.",
                      lambda: self._sent_bytes)  # fmt: skip
         metrics.register_labeled("hearth_backup_failures_total", "counter", "Failures, by step of a run.",
                           lambda: self._failures)  # fmt: skip
@@ -375,7 +375,7 @@ class BackupScheduler:
     async def _alert_if_stalled(self) -> None:
         await asyncio.sleep(STALL_TIMEOUT_S)
         text = f"The backup to {self._config.backups.place} has not ended after a day."
-        remedy = "A first backup of many files can take so long. Otherwise, check the place."
+        remedy = "A first backup of many files can take so long. Otherwise, check the destination."
         await raise_alert(self._runtime, BACKUP_ALERT, text, remedy)
 
     async def _record(self, report: BackupReport) -> None:

@@ -67,7 +67,9 @@ async def verify_backup(
             repository, scratch, manifest, file_keys, copier, keep=keep
         )
         result.damaged_files = damaged
-        result.faults += [f"File {each} is damaged or missing at the place." for each in damaged]
+        result.faults += [
+            f"File {each} is damaged or missing at the destination." for each in damaged
+        ]
         await asyncio.to_thread(
             finalize_restore, scratch, manifest, None, None, local_storage.map_size_bytes
         )

@@ -42,9 +42,9 @@ async def run_alerts(runtime: Runtime) -> None:
             await check_disk_space(runtime)
             await email_alerts(runtime)
         except ApiError as exc:  # The database is away.
-            logger.warning("alerts wait reason=%s", exc.error.text)
+            logger.warning("alerts delayed reason=%s", exc.error.text)
         except Exception:
-            logger.exception("alerts not kept")
+            logger.exception("alert job failed")
         with suppress(TimeoutError):
             async with asyncio.timeout(POLL_INTERVAL_S):
                 await alerts.changed.wait()

@@ -145,13 +145,13 @@ class MaintenanceService:
         config = self._live.config
         server = await asyncio.to_thread(create_smtp_client, config)
         if server is None:
-            return TaskFinding("mail", "trouble", "Mail is off.", "Save a mail server first.")
+            return TaskFinding("mail", "trouble", "Email is off.", "Save a mail server first.")
         name = truncate_line(config.server.name)
-        text = f"This is a test mail from {name}. People can get mail from this server now."
-        sent = await server.send(render_email(address, f"Test mail from {name}", [text]))
+        text = f"This is a test email from {name}. This server can now send email."
+        sent = await server.send(render_email(address, f"Test email from {name}", [text]))
         if sent.result != "sent":
             return TaskFinding("mail", "trouble", sent.reason)
-        text = f"{server.endpoint} accepted the mail. Look for it in the inbox and in spam."
+        text = f"{server.endpoint} accepted the email. Check the inbox and the spam folder."
         return TaskFinding("mail", "ok", text)
 
     async def _renew(self) -> TaskFinding:

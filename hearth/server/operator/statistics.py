@@ -69,9 +69,9 @@ class StatisticsCollector:
                 if (minutes := minutes + 1) % SAVE_INTERVAL_MINUTES == 0:
                     await self.save()
             except ApiError as exc:  # The database is away.
-                logger.warning("figures not kept reason=%s", exc.error.text)
+                logger.warning("statistics not saved reason=%s", exc.error.text)
             except Exception:
-                logger.exception("figures not kept")
+                logger.exception("statistics not saved")
 
     async def add_minute(self) -> None:
         """Add the figures since the last minute to the history."""

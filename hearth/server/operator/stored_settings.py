@@ -136,10 +136,10 @@ class LiveSettings:
         for name in given - set(EDITABLE_SETTINGS):
             errors[name] = "The console cannot change this setting."
         for name in given & get_locked_settings(self._base):
-            errors[name] = "The settings file or the environment decides this setting."
+            errors[name] = "The config file or the environment decides this setting."
         if not errors:
             for name in find_redirected_secrets(self.config, after, values):
-                errors[name] = "Enter this again, because the place that gets it has changed."
+                errors[name] = "Enter this again, because the server that receives it has changed."
         if not errors and after.backups != self.config.backups:
             errors = _validate_backups(self.config, after)
         return errors
@@ -155,11 +155,11 @@ class LiveSettings:
             return
         before, settings = self.config, self._runtime.settings
         if (stored := decrypt_settings(settings.key, row.content)) is None:
-            logger.warning("settings of the console are damaged and not used")
+            logger.warning("console settings are damaged and ignored")
         self._revision, self._stored = row.revision, stored or {}
         self.config, self._errors = apply_stored(self._base, self._stored)
         for name, text in self._errors.items():
-            logger.warning("setting of the console not used name=%s reason=%s", name, text)
+            logger.warning("console setting ignored name=%s reason=%s", name, text)
         fresh = build_runtime_settings(self.config, settings.key)
         for name in _LIVE_FIELDS:
             setattr(settings, name, getattr(fresh, name))
@@ -178,7 +178,7 @@ def _validate_backups(before: Config, after: Config) -> dict[str, str]:
     try:
         require_public_keys(after.backups.public_keys)
     except RepositoryError:
-        return {"backups.public_keys": "The key has a typing error. Copy it again."}
+        return {"backups.public_keys": "The key has a typo. Copy it again."}
     destination = after.backups.place or ""
     if not destination.startswith("/") or destination == before.backups.place:
         return {}

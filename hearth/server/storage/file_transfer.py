@@ -60,7 +60,7 @@ async def finish_file_transfer(runtime: "Runtime", config: Config, previous: str
         except (StorageFullError, OSError) as error:
             logger.warning("files not moved retry_s=%.0f reason=%s", delay_s, error)
             text = f"The move of files from {previous} to {files} cannot be finished."
-            remedy = "Keep both places, and see the log for the reason. Hearth keeps trying."
+            remedy = "Keep both backends, and see the log for the reason. Hearth keeps trying."
             await raise_alert(runtime, ALERT_KEY, text, remedy)
         await asyncio.sleep(delay_s)
         delay_s = min(2 * delay_s, MAX_RETRY_DELAY_S)

@@ -102,9 +102,9 @@ async def open_files(
     previous = None if transfer is None else transfer.other(storage.files)
     if transfer is not None and (previous is None or _lacks_key(storage)):
         raise StorageOpenError(
-            f"The files of this server are moving from {transfer.source} to {transfer.target}. Name the"
-            " server's settings with --config. Until the move is finished, section [storage] needs"
-            " one of these places in files, and the key of the bucket."
+            f"The files of this server are moving from {transfer.source} to {transfer.target}."
+            " Pass the server's config file with --config. Until the move is finished, section"
+            " [storage] needs one of these backends in files, and the key of the bucket."
         )
     if storage.files == DISK:
         if transfer is None:
@@ -308,7 +308,7 @@ def _wrong_backend_error(known: str, wanted: str) -> StorageOpenError:
     text = f"The files of this server are {where}, but files in section [storage] is {wanted}."
     if wanted == DISK:
         # This is the default, so the command may lack the server's settings.
-        text += " Name the server's settings with --config."
+        text += " Pass the server's config file with --config."
         return StorageOpenError(
             f"{text} To move the files to the disk: hearth files copy --to {wanted}"
         )

@@ -85,7 +85,7 @@ class AcmeIssuer:
                     return issued
         details = "; ".join(dict.fromkeys(map(str, errors.values())))
         raise IssuanceError(
-            f"The authority {self._host} could not verify this server: {details}.",
+            f"The certificate authority {self._host} could not verify this server: {details}.",
             f"Check that {', '.join(hosts)} leads to this machine, also by IPv6 if it has such an"
             " address. Open TCP port 443 or 80 in the firewall and the router.",
             validation=True,
@@ -115,16 +115,17 @@ class AcmeIssuer:
             remedy = "Check names and acme_directory in section [tls]."
             if error.kind in ("rateLimited", "serverInternal") or error.wait_s:
                 remedy = "Wait: Hearth tries again when the authority allows it."
-            text = f"The authority {self._host} refused: {str(error).rstrip('.')}."
+            text = f"The certificate authority {self._host} refused: {str(error).rstrip('.')}."
             raise IssuanceError(text, remedy, wait_s=error.wait_s) from None
         except (aiohttp.ClientHttpProxyError, aiohttp.ClientProxyConnectionError):
             raise IssuanceError(
-                f"The authority {self._host} cannot be reached through the proxy.",
+                f"The certificate authority {self._host} cannot be reached through the proxy.",
                 "Check proxy in section [outside], and let the proxy connect to this host.",
             ) from None
         except (aiohttp.ClientError, TimeoutError) as error:
             raise IssuanceError(
-                f"The authority {self._host} cannot be reached: {_describe_error(error)}.",
+                f"The certificate authority {self._host} cannot be reached:"
+                f" {_describe_error(error)}.",
                 "Check that this machine can connect to the internet, and that its clock is right.",
             ) from None
 

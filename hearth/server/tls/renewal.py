@@ -113,7 +113,7 @@ class CertificateRenewer:
                     await share()
                 delay_s = min(max(self._wait_s(), 0.0), POLL_INTERVAL_S)
             except Exception:
-                logger.exception("look at the certificate failed")
+                logger.exception("certificate check failed")
                 delay_s = POLL_INTERVAL_S
             self.attempted.set()
             with suppress(TimeoutError):
@@ -177,7 +177,7 @@ class CertificateRenewer:
         try:
             self._window = await self._issuer.window(self._certificate)
         except (IssuanceError, OSError) as error:
-            logger.info("no time for the renewal reason=%s", error)
+            logger.info("renewal window unavailable reason=%s", error)
 
     async def _renew(self) -> None:
         try:

@@ -103,7 +103,7 @@ class UpdateChecker:
                 await asyncio.to_thread(expire_snapshot, self._live.config, wall)
                 await self.check()
             except Exception:
-                logger.exception("daily work for updates failed")
+                logger.exception("daily update job failed")
             await asyncio.sleep(DAY_S)
 
     async def check(self) -> list[TaskFinding]:
@@ -121,7 +121,7 @@ class UpdateChecker:
             except ReleaseFetchError as error:
                 logger.warning("newest version unknown reason=%s", error)
                 self._failure = str(error)
-                return [TaskFinding("versions", "trouble", str(error), "Correct the address.")]
+                return [TaskFinding("versions", "trouble", str(error), "Correct the URL.")]
             self._failure, self._newer = (
                 None,
                 newest if version_key(newest) > version_key(__version__) else None,
@@ -166,11 +166,11 @@ class UpdateChecker:
         if not _can_install(config):
             return [
                 _error_finding(
-                    "This server cannot replace its own program.", upgrade_instructions()
+                    "This server cannot replace its own executable.", upgrade_instructions()
                 )
             ]
         if self._newer is None or config.updates.url is None:
-            return [_error_finding("No newer version is known.", "Look for one first.")]
+            return [_error_finding("No newer version is known.", "Check for updates first.")]
         if free_bytes(self._data) < config.storage.reserve_bytes + MIN_FREE_BYTES:
             return [_error_finding("The disk has no room for the download.", "Free some space.")]
         machine = os.uname().machine

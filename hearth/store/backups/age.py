@@ -47,7 +47,7 @@ def require_public_keys(public_keys: Iterable[str]) -> None:
             _rage.x25519.Recipient.from_str(key)
         except _rage.RecipientError:
             raise RepositoryError(
-                f"The public key {key} has a typing error.",
+                f"The public key {key} has a typo.",
                 "Copy it again into public_keys in section [backups].",
             ) from None
 
@@ -64,7 +64,7 @@ def read_private_keys(file: BinaryIO, name: str) -> list[str]:
         for key in keys:
             derive_public_key(key)
     except _rage.IdentityError:
-        raise RepositoryError(f"The private key in {name} has a typing error.", remedy) from None
+        raise RepositoryError(f"The private key in {name} has a typo.", remedy) from None
     if not keys:
         raise RepositoryError(f"There is no private key in {name}.", remedy)
     return keys

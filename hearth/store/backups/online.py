@@ -280,8 +280,8 @@ class OnlineBackupWriter:
             sql.close()
         if blobs.lost and is_transferring(self._data):  # They may be in the other place.
             raise BackupError(
-                "Files are moving to another place, and some have not arrived. The running server"
-                " finishes the move once both places work."
+                "Files are moving to another backend, and some have not arrived. The running"
+                " server finishes the move once both backends work."
             )
         return BackupManifest(
             format=BACKUP_FORMAT,

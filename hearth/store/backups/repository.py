@@ -214,7 +214,7 @@ class BackupRepository:
         if _try_decode(await self.read(_CLAIM_KEY), RepositoryClaim) != self._claim:
             raise RepositoryError(
                 f"Another process has begun to write backups to {self.destination.name}.",
-                "Make sure that only one server uses this place.",
+                "Make sure that only one server uses this destination.",
             )
 
     async def save(self, record: BackupRecord) -> None:

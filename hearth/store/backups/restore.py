@@ -242,7 +242,7 @@ def read_manifest(backup: Path) -> BackupManifest:
     """Return the manifest of a backup that this version can restore. Raises Unusable."""
     path = backup / MANIFEST_FILE
     if not path.is_file() or not (backup / CHECKSUM_FILE).is_file():
-        raise StorageOpenError(f"{backup} is no complete backup: it has no {MANIFEST_FILE}.")
+        raise StorageOpenError(f"{backup} is not a complete backup: it has no {MANIFEST_FILE}.")
     damaged = StorageOpenError(f"{path} is damaged.")
     if (
         backup / CHECKSUM_FILE

@@ -155,7 +155,7 @@ def _read_private_key(path: Path) -> asyncssh.SSHKey:
         raise RepositoryError(f"{path} cannot be read: {error.strerror}.", remedy) from error
     except ValueError as error:
         raise RepositoryError(
-            f"{path} is no private SSH key, or has a passphrase.", remedy
+            f"{path} is not a private SSH key, or has a passphrase.", remedy
         ) from error
 
 
@@ -342,7 +342,8 @@ class _Session:
         except asyncssh.SFTPOpUnsupported as error:
             raise RepositoryError(
                 f"{self._login.host} cannot replace a file in one step (posix-rename).",
-                "Use an SFTP server that can, such as that of OpenSSH, or another kind of place.",
+                "Use an SFTP server that can, such as that of OpenSSH, or another kind of"
+                " destination.",
             ) from error
 
     def _path(self, key: str) -> str:

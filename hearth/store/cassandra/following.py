@@ -95,7 +95,7 @@ class Follower:
     def _compact(self, tables: LogTables, reserve_bytes: int, done: Future[None]) -> None:
         def require_running() -> None:
             if self._stop.is_set():
-                raise StorageOpenError("The compaction was cancelled.")
+                raise StorageOpenError("The compaction was canceled.")
 
         if done.set_running_or_notify_cancel():
             try:

@@ -151,7 +151,7 @@ def find_keyspace_problems(connection: CassandraConnection) -> list[tuple[str, s
         # Up to ScyllaDB 2025.3, tablets rule out conditional writes.
         options = f" {NO_TABLETS}" if is_scylla(connection) else ""
         remedy = (
-            "Create it with cqlsh, with as many copies as there are nodes, up to 3: CREATE"
+            "Create it with cqlsh, with as many replicas as there are nodes, up to 3: CREATE"
             f" KEYSPACE {location.keyspace} WITH replication = {{'class': 'NetworkTopologyStrategy',"
             f" '{datacenter}': 3}}{options}; Or change messages in section [storage]."
         )

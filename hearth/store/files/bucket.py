@@ -380,7 +380,9 @@ class S3Bucket:
                 raise
             if self._current == used:  # Requests that failed together count once.
                 self._current = (used + 1) % len(self._clients)
-                logger.warning("next endpoint of the file storage reason=%s", fault.reason)
+                logger.warning(
+                    "file storage failed over to the next endpoint reason=%s", fault.reason
+                )
 
     @contextmanager
     def _circuit_breaker(

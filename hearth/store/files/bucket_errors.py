@@ -133,7 +133,7 @@ CAUSES = {
         FailureKind.OPERATOR,
         "RequestTimeTooSkewed",
         "The clocks of this machine and of {endpoint} differ by more than 15 minutes.",
-        "Synchronise the clock: timedatectl set-ntp true.",
+        "Synchronize the clock: timedatectl set-ntp true.",
         stops_start=True,
     ),
     "denied": BucketFaultCause(

@@ -124,7 +124,7 @@ class S3DirectAccess:
                     UrlPresigner(self._location, endpoint, self._wall), "trial"
                 )
             except OSError as error:
-                logger.warning("signed addresses not tried reason=%s", error)
+                logger.warning("signed URL probe failed reason=%s", error)
                 continue
             if self._downloads is not None and result.downloads:
                 logger.warning("direct downloads are off reason=the S3 server %s", result.downloads)

@@ -65,12 +65,12 @@ def probe_presigned_urls(signer: UrlPresigner, folder: str) -> PresignProbeResul
         ).status
         == 200
     ):
-        return PresignProbeResult(downloads, "takes more bytes than a signed address allows")
+        return PresignProbeResult(downloads, "takes more bytes than a signed URL allows")
     for guard in ("none", "empty", "absent"):
         url = signer.upload_url(sent, len(PROBE_CONTENT), guard)
         if send_request("PUT", url, body=PROBE_CONTENT).status == 200 and not allows_copy(url):
             return PresignProbeResult(downloads, "", guard)
-    return PresignProbeResult(downloads, "lets the address of an upload copy other objects")
+    return PresignProbeResult(downloads, "lets an upload URL copy other objects")
 
 
 def send_request(

@@ -317,7 +317,7 @@ class ImagePool:
                     worker.returncode,
                     type(error).__name__,
                 )
-                raise InvalidImageError("The picture needs too much memory or time.") from None
+                raise InvalidImageError("The image needs too much memory or time.") from None
             except BaseException:
                 worker.kill()
                 raise

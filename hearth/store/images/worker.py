@@ -131,9 +131,9 @@ def handle_request(request: dict[str, Any]) -> dict[str, Any]:
     except InvalidImageError as error:
         return {"bad": str(error), "cause": error.cause}
     except MemoryError:
-        return {"bad": "The picture needs too much memory.", "cause": "too large"}
+        return {"bad": "The image needs too much memory.", "cause": "too large"}
     except Exception:  # noqa: BLE001  (decoders raise anything)
-        return {"bad": "The picture is damaged or cut short.", "cause": "damaged"}
+        return {"bad": "The image is damaged or truncated.", "cause": "damaged"}
 
 
 def _strip(file: str, output_path: str) -> bool:
@@ -177,7 +177,7 @@ def _open(file: str) -> tuple[InputImageType, Image.Image]:
     image = Image.open(file, formats=[_FORMATS[kind]])
     limit = MAX_JPEG_PIXELS if kind == "jpeg" else MAX_PIXELS
     if image.width * image.height > limit:
-        raise InvalidImageError(f"The picture has more than {limit // 1_000_000} million pixels.")
+        raise InvalidImageError(f"The image has more than {limit // 1000000} million pixels.")
     if kind in ("avif", "heic"):
         with open(file, "rb") as source:
             read_code_points(image, source.read(COLOR_HEADER_BYTES))

@@ -198,7 +198,7 @@ class SqliteConnection:
         def flush(*progress: int) -> None:
             """Flush in small steps, because new messages would wait behind a large one."""
             if cancelled():
-                raise StorageOpenError("The compaction was cancelled.")
+                raise StorageOpenError("The compaction was canceled.")
             with open(f"{path}-wal", "rb") as wal:
                 os.fsync(wal.fileno())
 

@@ -165,7 +165,7 @@ async def copy_files(
                     # The source has the only sound copy, so the move must not end.
                     state.folders.discard(name[:2])
                     _save_state(data, state)
-                    text = f"The copy of file {name} in {to} is damaged. Check that place."
+                    text = f"The copy of file {name} in {to} is damaged. Check that backend."
                     raise StorageUnavailableError(text, UNAVAILABLE_REASON, 1.0)
                 result.new += 1
             result.files += 1

@@ -108,7 +108,7 @@ class TargetKeyspace:
             stored = read_server_table(connection)
             owner = stored.get("id", "")
             if known and owner == known:
-                raise StorageOpenError("Both settings files name the same Cassandra keyspace.")
+                raise StorageOpenError("Both config files name the same Cassandra keyspace.")
             if owner not in ("", id, former):
                 raise StorageOpenError(
                     f"The messages of another server are in {connection.location.name}. Name an empty"
@@ -383,8 +383,8 @@ class LogTransfer:
         self._env.close()
         shutil.rmtree(self._path)
         raise StorageOpenError(
-            f"Channel {channel_id} has other messages in the new place. Nothing was switched. Run"
-            " the command again: it copies all messages anew."
+            f"Channel {channel_id} has other messages in the new backend. Nothing was switched."
+            " Run the command again: it copies all messages again."
         )
 
 

@@ -45,7 +45,7 @@ def claim_target(new: Path, address: str, known: str, former: str) -> None:
         write_durably(id_file, f"{former or secrets.token_hex(16)}\n".encode())
     id = _read_id(id_file)
     if known and _get_database_id(address) == known:
-        raise StorageOpenError("Both settings files name the same PostgreSQL database.")
+        raise StorageOpenError("Both config files name the same PostgreSQL database.")
     _target_engine(address, id).connect(write=True).close()
 
 
@@ -152,7 +152,7 @@ def _require_current(engine: "SqliteEngine | PostgresEngine") -> None:
     if applied != {each.name for each in load_migrations()}:
         raise StorageOpenError(
             "The metadata were written by another version of Hearth. Start this version once with"
-            " the present settings, stop it, and repeat the command."
+            " the current settings, stop it, and repeat the command."
         )
 
 

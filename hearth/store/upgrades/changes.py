@@ -30,7 +30,7 @@ _SUBJECTS = {
     "second_factors": "authenticators",
     "passkeys": "passkeys",
     "identities": "links to providers",
-    "tokens": "log-ins and tokens",
+    "tokens": "logins and tokens",
     "authorizations": "authorized applications",
     "guilds": "communities",
     "channels": "channels",

@@ -127,14 +127,14 @@ def find_revertible_upgrade(stores: RollbackStores) -> UpgradeRecord:
             " is too long ago or made no snapshot, restore a backup from before it."
         )
     if schema == upgrade.before:
-        raise StorageOpenError("The data still have their earlier form. Start the earlier version.")
+        raise StorageOpenError("The data have not been migrated. Start the earlier version.")
     if schema != upgrade.after:
         raise StorageOpenError(f"The data were upgraded again without a snapshot. {_RESTORE_HINT}")
     backends = metadata.id(), get_bucket_url(data), read_keyspace_id(data)
     if backends != (upgrade.database, upgrade.bucket, upgrade.keyspace) or is_transferring(data):
         raise StorageOpenError(
-            "The data were moved to other places since the upgrade. Restore the snapshot instead:"
-            f" hearth admin restore {data / SNAPSHOT_DIR} --data NEW"
+            "The data were moved to other backends since the upgrade. Restore the snapshot"
+            f" instead: hearth admin restore {data / SNAPSHOT_DIR} --data NEW"
         )
     if metadata.address is not None and not schema <= known_schema():
         raise StorageOpenError(

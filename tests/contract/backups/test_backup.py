@@ -227,7 +227,7 @@ def test_damaged_backups_are_rejected(whole: Path, empty: Path, name: str, how: 
     file.write_bytes(data[:-1] if how == "cut" else data + b"x" if how == "longer" else data)
     if how == "gone":
         file.unlink()
-    said = "damaged|missing|no complete backup"
+    said = "damaged|missing|not a complete backup"
     with pytest.raises(StorageOpenError, match=said):
         restore(whole, empty)
     assert list(empty.iterdir()) == []

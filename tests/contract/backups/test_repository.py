@@ -258,7 +258,9 @@ async def test_a_file_that_the_disk_cannot_read_counts_as_damaged(site: BackupEn
     await site.good_night(0)
     site.object(hash).unlink()
     site.object(hash).symlink_to("/proc/self/mem")  # Reading its start gives EIO.
-    assert await site.faults("2026-01-01.1") == [f"File {hash} is damaged or missing at the place."]
+    assert await site.faults("2026-01-01.1") == [
+        f"File {hash} is damaged or missing at the destination."
+    ]
 
 
 async def test_a_new_key_gets_all_files_again(site: BackupEnv) -> None:
@@ -301,7 +303,7 @@ async def test_wrong_settings_write_nothing(site: BackupEnv) -> None:
     site.change(place="s3://bucket", s3_endpoint="http://127.0.0.1:1")
     assert "needs an access key" in await site.failed_night(0)
     site.change(place=str(site.folder), public_keys=("age1" + "q" * 58,))
-    assert "typing error" in await site.failed_night(0)
+    assert "typo" in await site.failed_night(0)
     assert not site.folder.exists()
 
 

@@ -224,7 +224,7 @@ async def test_backups_continue_while_deletions_are_rejected(provider, site):
     for day in (2, 4):
         report = await site.night(day)
         assert report.backup is not None
-        assert "thinned" in report.place_trouble.text
+        assert "pruned" in report.place_trouble.text
 
 
 @pytest.mark.slow

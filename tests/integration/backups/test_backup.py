@@ -216,7 +216,7 @@ def test_restoring_needs_an_empty_directory(backup: Path, tmp_path: Path) -> Non
     assert [path.name for path in mine.iterdir()] == ["letter"]
     assert "exists already" in expect_error("--data", data, "backup", mine)
     assert "no data" in expect_error("--data", tmp_path / "none", "backup", tmp_path / "b")
-    assert "no complete backup" in expect_error("--data", tmp_path / "other", "restore", mine)
+    assert "not a complete backup" in expect_error("--data", tmp_path / "other", "restore", mine)
     assert {path.name for path in tmp_path.iterdir()} == {"data", "mine"}
 
 

@@ -136,9 +136,11 @@ async def test_steps_that_cannot_be_done_are_rejected(tmp_path: Path) -> None:
     try:
         assert "not ready" in await step(server, "restore", backup="2027-01-01.1")
         assert server.admin_call("read_operator_log", {})["entries"][0]["refused"]
-        assert "cannot replace its own program" in await step(server, "rollback")
-        assert "no place" in await step(server, "find")
-        assert "Enter the address" in await step(server, "find", place={"backups.sftp_key": "/k"})
+        assert "cannot replace its own executable" in await step(server, "rollback")
+        assert "No backup destination" in await step(server, "find")
+        assert "Enter the destination's URL" in await step(
+            server, "find", place={"backups.sftp_key": "/k"}
+        )
         assert "Must be" in await step(server, "find", place={"backups.place": "relative"})
         with socket.create_server(("127.0.0.1", 0)) as silent:
             place = {"backups.s3_endpoint": f"http://127.0.0.1:{silent.getsockname()[1]}"}
@@ -151,7 +153,7 @@ async def test_steps_that_cannot_be_done_are_rejected(tmp_path: Path) -> None:
             silent.settimeout(60)
             with (await asyncio.to_thread(silent.accept))[0]:
                 assert await step(server, "discard") == ""
-        assert "cancelled" in str(server.admin_call("show_server")["tasks"]["prepare"]["findings"])
+        assert "canceled" in str(server.admin_call("show_server")["tasks"]["prepare"]["findings"])
         assert not any(data.glob("restore*"))
         (data / "blobs").rename(tmp_path / "blobs")
         (data / "blobs").symlink_to(tmp_path / "blobs")
@@ -360,7 +362,9 @@ async def test_a_new_machine_restores_and_leaves_the_destination_alone(
     server = start("new")
     server.create_user("newcomer")
     assert "no backups in" in await step(server, "find", place={"backups.place": str(tmp_path)})
-    assert "no private key" in await step(server, "prepare", **asked | {"key": first["key"][:-1]})
+    assert "not a private key" in await step(
+        server, "prepare", **asked | {"key": first["key"][:-1]}
+    )
     assert "does not open" in await step(
         server, "prepare", **asked | {"key": generate_private_key()}
     )

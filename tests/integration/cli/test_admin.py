@@ -136,7 +136,7 @@ def test_guild_commands(data: Path) -> None:
     assert admin(data, "guild", "usage", "Den") == admin(data, "guild", "usage")
     assert admin(data, "guild", "transfer", "Den", "bob") == {"id": guild_env["id"]}
     assert admin(data, "guild", "show", "Den")["owner"] == "bob"
-    assert "are no member" in expect_error(data, "guild", "transfer", "Den", "cat")
+    assert "are not a member" in expect_error(data, "guild", "transfer", "Den", "cat")
     assert "bot" in expect_error(data, "guild", "transfer", "Den", "pinger")
     assert admin(data, "guild", "delete", "Den") == {"id": guild_env["id"]}
     assert admin(data, "guild", "list") == {"guilds": []}
@@ -211,7 +211,7 @@ def test_deleting_asks_for_confirmation_in_a_terminal(data: Path) -> None:
         os.write(controller, b"n\n")
         done = subprocess.run(words, stdin=terminal, capture_output=True, text=True, check=False)
         assert done.returncode == 1
-        assert "Delete Den with all its channels and messages, for good? [y/N]" in done.stderr
+        assert "Delete Den with all its channels and messages permanently? [y/N]" in done.stderr
         assert len(admin(data, "guild", "list")["guilds"]) == 1
         done = subprocess.run([*words, "--yes"], stdin=terminal, capture_output=True, check=False)
         assert done.returncode == 0

@@ -83,14 +83,14 @@ def test_a_bad_change_is_rejected_whole(server: Server, tmp_path: Path) -> None:
     ):
         assert why in setting_errors(server, key | {"backups.place": str(place)})["backups.place"]
     mistyped = {"backups.public_keys": ["age1" + "q" * 58]}
-    assert "typing error" in setting_errors(server, mistyped)["backups.public_keys"]
+    assert "typo" in setting_errors(server, mistyped)["backups.public_keys"]
 
 
 async def test_mail_begins_without_a_restart_and_its_password_stays_secret(
     guild_env: GuildEnv,
 ) -> None:
     server, secret = guild_env.server, "the password of the mailbox"
-    assert (await run_task(server, "mail", address="ann@example.org"))[0]["text"] == "Mail is off."
+    assert (await run_task(server, "mail", address="ann@example.org"))[0]["text"] == "Email is off."
     async with mailbox(auth_require_tls=False) as box:
         box.password = secret
         mail = {"server": "127.0.0.1", "port": box.port, "tls": "none", "sender": "h@example.org"}
@@ -99,7 +99,7 @@ async def test_mail_begins_without_a_restart_and_its_password_stays_secret(
         assert shown["mail.password"]["value"] is True
         assert (await guild_env.ann.get("/auth/registration")).body["mail"]
         assert (await run_task(server, "mail", address="ann@example.org"))[0]["state"] == "ok"
-        await box.next("Test mail")
+        await box.next("Test email")
         for wrong in ("", "@", "a@["):
             assert "not a valid" in (await run_task(server, "mail", address=wrong))[0]["text"]
     assert "Enter this again" in setting_errors(server, {"mail.port": 1})["mail.password"]
@@ -123,7 +123,7 @@ async def test_backups_begin_at_once_and_open_with_the_shown_key(
     assert "All is well" in hearth(*words, stdin=keys["private_key"]).stdout
     change_settings(server, {"backups.place": None})
     state = await wait_for_state(server, lambda state: not state["machine"]["backups"]["place"])
-    assert (await run_task(server, "backup"))[0]["text"] == "Backups have no place."
+    assert (await run_task(server, "backup"))[0]["text"] == "No backup destination is set."
     assert server.admin_call("list_alerts")["alerts"] == []
 
 

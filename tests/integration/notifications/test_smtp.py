@@ -201,7 +201,7 @@ async def test_the_command_sends_a_test_mail_or_says_why_not(box: Mailbox, tmp_p
     (tmp_path / "metadata.db").touch()
     words = ("doctor", "mail", "dan@mail.test", "--data", tmp_path)
     off = await asyncio.to_thread(hearth, *words)
-    assert (off.returncode, "Mail is off" in off.stderr) == (1, True)
+    assert (off.returncode, "Email is off" in off.stderr) == (1, True)
     env = {
         "HEARTH_MAIL_SERVER": "127.0.0.1",
         "HEARTH_MAIL_PORT": str(box.port),
@@ -213,7 +213,7 @@ async def test_the_command_sends_a_test_mail_or_says_why_not(box: Mailbox, tmp_p
     done = await asyncio.to_thread(hearth, *words, **env, HEARTH_MAIL_TLS="none")
     assert (done.returncode, done.stderr) == (0, "")
     assert "Set public_url in [http]" in done.stdout
-    assert (await box.next("Test mail"))["To"] == "dan@mail.test"
+    assert (await box.next("Test email"))["To"] == "dan@mail.test"
 
 
 async def test_a_non_ascii_mailbox_needs_smtputf8(box: Mailbox) -> None:

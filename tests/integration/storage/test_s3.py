@@ -271,7 +271,7 @@ async def test_files_move_to_a_bucket_and_back(
     assert f'Set files = "{place.name}" in section [storage]' in done.stdout
     refused = hearth("serve", "--data", server.data, "--listen", "127.0.0.1:0")
     assert f"The files of this server are in {place.name}" in refused.stderr
-    assert "Name the server's settings with --config." in refused.stderr
+    assert "Pass the server's config file with --config." in refused.stderr
 
     there = Server(server.data, port=server.port, **settings(place)).start()
     assert [await fetched(http, file["url"]) for file in files] == texts

@@ -148,7 +148,7 @@ async def test_a_move_waits_for_a_bucket_and_can_be_taken_back(
         await wait_until(lambda: "cannot be finished" in guild_env.server.log.read_text())
         await asyncio.to_thread(guild_env.server.kill)
         refused = hearth("admin", "--data", guild_env.server.data, "user", "list")
-        assert "Name the server's settings with --config." in refused.stderr
+        assert "Pass the server's config file with --config." in refused.stderr
         guild_env.set("disk")
         await asyncio.to_thread(guild_env.server.start)
         await guild_env.add()

@@ -179,7 +179,7 @@ def test_a_rollback_names_the_version_and_warns_of_undone_removals(data: Path) -
     good(hearth("admin", "--data", data, "bot", "token", "scribe"))
     assert (data / "version").read_text() == f"{__version__}\n"
     said = good(rollback(data))
-    assert "Old passwords, log-ins and rights are valid again." in said
+    assert "Old passwords, logins and permissions are valid again." in said
     assert "Now start version 0.0.9." in said
     assert "objections" not in said
     assert (data / "version").read_text() == "0.0.9\n"
@@ -421,7 +421,7 @@ def test_a_failed_migration_leaves_nothing_to_roll_back(data: Path) -> None:
         sql.execute("CREATE TABLE devices (id)")
     old = content_hashes(data)
     assert upgrade(data).returncode
-    assert "still have their earlier form" in expect_error(rollback(data))
+    assert "have not been migrated" in expect_error(rollback(data))
     assert content_hashes(data) == old
 
 

@@ -146,7 +146,7 @@ def test_a_file_without_the_right_signature_never_runs(machine: Machine) -> None
     assert "was signed with the key" in expect_error(machine.run("upgrade", file))
     signature.unlink()
     assert "minisig is missing" in expect_error(machine.run("upgrade", file))
-    assert "is no file" in expect_error(machine.run("upgrade", machine.folder))
+    assert "is not a file" in expect_error(machine.run("upgrade", machine.folder))
     del machine.env["HEARTH_UPDATES_PUBLIC_KEY"]
     assert "built without a key" in expect_error(machine.run("upgrade", file))
     assert machine.is_untouched()
@@ -156,7 +156,7 @@ def test_a_file_without_the_right_signature_never_runs(machine: Machine) -> None
 @pytest.mark.parametrize(
     ("text", "reason"),
     [
-        ("a list of hashes", "is no Hearth that runs on this machine"),
+        ("a list of hashes", "is not a Hearth executable that runs on this machine"),
         (saying("0.0.1"), "older than this one"),
         (
             f'{saying("9.0.0")}[ "$1" = --version ] || {{ echo "Error: No." >&2; exit 1; }}',

@@ -13,7 +13,7 @@ RUN = "run: hearth backups run --take-over"
         (f"If this copy replaces the other one, {RUN}", "other_copy"),
         (f"If the backups there are those of this server, {RUN}", "owner_missing"),
         (f"Check that the disk is mounted. To start anew there, {RUN}", "backups_missing"),
-        ("Make sure that only one server uses this place.", None),
+        ("Make sure that only one server uses this destination.", None),
     ],
 )
 def test_an_alert_that_an_earlier_version_stored_has_its_doubt(

@@ -223,10 +223,10 @@ REFUSED = {
     "[http]\nhead_timeout_s = 0": "head_timeout_s in section [http] must be seconds, above 0",
     "[http]\nbody_rate_bytes = 0": "body_rate_bytes in section [http] must be a whole number",
     "[http]\nconnections_per_address = 0": "connections_per_address in section [http] must be",
-    "[tls]\nkey = ''": "key in section [tls] must be the name of a file, not ''",
+    "[tls]\nkey = ''": "key in section [tls] must be a file path, not ''",
     "[metrics]\ntoken = 'two words of a secret'": "token in section [metrics] must be at least 16 "
     "characters without spaces.",
-    "[server]\ndata = ''": "data in section [server] must be the name of a directory, not ''",
+    "[server]\ndata = ''": "data in section [server] must be a directory path, not ''",
     "[http]\npublic_url = 'h'": "public_url in section [http] must be http:// or https://",
     "[http]\npublic_url = 'http://h/'": "public_url in section [http] must be http:// or",
     "[server]\nname = ''": "name in section [server] must be text of 1 to 100 characters",
@@ -245,7 +245,7 @@ REFUSED = {
     "[storage]\nmap_size_bytes = 1.5": "map_size_bytes in section [storage] must be a whole number",
     "[storage]\nreserve_bytes = -1": "reserve_bytes in section [storage] must be a whole number",
     "[mail]\nserver = 'a:25'": "server in section [mail] must be the name or IP address of a host",
-    "[mail]\nsender = 'Ann <a@b>'": "sender in section [mail] must be an e-mail address, not",
+    "[mail]\nsender = 'Ann <a@b>'": "sender in section [mail] must be an email address, not",
     "[mail]\npassword = 3": "password in section [mail] must be text of 1 to 1024 characters.",
     "[server\n": "is not TOML: ",
 }
@@ -283,7 +283,7 @@ def test_a_cluster_names_the_setting_that_is_missing():
     longer = {**environ, "HEARTH_CLUSTER_ADDRESS": "[FD00:0::2]:7000"}
     assert load(None, longer).cluster.address == "[fd00::2]:7000"
     assert load(None, environ | {"HEARTH_TLS_NAMES": "chat.example.org"}).tls.certificate
-    with pytest.raises(ConfigError, match="A cluster has no own authority"):
+    with pytest.raises(ConfigError, match="A cluster has no local CA"):
         load(None, environ | {"HEARTH_TLS_NAMES": "chat.lan"})
     for name, said in {
         "HEARTH_CLUSTER_ADDRESS": r"\[cluster\] needs address with ",
