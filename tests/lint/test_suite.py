@@ -3,7 +3,7 @@
 import re
 from pathlib import Path
 
-from tests.exclusive import EXCLUSIVE_TESTS
+from tests.support.exclusive import EXCLUSIVE_TESTS
 from tests.support.paths import ROOT
 from tests.support.tiers import SOAK_TESTS, TIERS
 

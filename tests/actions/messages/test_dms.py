@@ -33,7 +33,7 @@ DAN, EVE = 1004, 1005
 """Users who are in no guild."""
 
 
-@pytest.fixture(params=[1, 2], ids=["one world", "two worlds"])
+@pytest.fixture(params=[1, 2], ids=["leader", "follower"])
 async def app(request: pytest.FixtureRequest) -> AsyncIterator[AppHarness]:
     made = await AppHarness.build(request.param)
     await made.leader.save([User(id=DAN, username="dan"), User(id=EVE, username="eve")])

@@ -17,7 +17,7 @@ DAN = 1004
 """A user who shares no guild with anyone and was not loaded since the start."""
 
 
-@pytest.fixture(params=[1, 2], ids=["one world", "two worlds"])
+@pytest.fixture(params=[1, 2], ids=["leader", "follower"])
 async def app(request: pytest.FixtureRequest) -> AsyncIterator[AppHarness]:
     made = await AppHarness.build(request.param)
     made.leader.settings.scale = made.entry.settings.scale = 1000.0

@@ -24,7 +24,7 @@ from tests.actions.support.app import ANN, BOB, CAT, GUILD, MODS, TEXT, AppHarne
 PINNED = ["MESSAGE_UPDATE", "CHANNEL_PINS_UPDATE"]
 
 
-@pytest.fixture(params=[1, 2], ids=["one world", "two worlds"])
+@pytest.fixture(params=[1, 2], ids=["leader", "follower"])
 async def app(request: pytest.FixtureRequest) -> AsyncIterator[AppHarness]:
     made = await AppHarness.build(request.param)
     made.leader.settings.scale = made.entry.settings.scale = 1000.0

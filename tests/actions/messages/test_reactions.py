@@ -30,7 +30,7 @@ OWN, SECRET, AWAY, GONE = 5001, 5002, 5003, 5004
 NEXT = 3000
 
 
-@pytest.fixture(params=[1, 2], ids=["one world", "two worlds"])
+@pytest.fixture(params=[1, 2], ids=["leader", "follower"])
 async def app(request: pytest.FixtureRequest) -> AsyncIterator[AppHarness]:
     made = await AppHarness.build(request.param)
     made.leader.settings.scale = made.entry.settings.scale = 1000.0

@@ -14,7 +14,7 @@ from tests.actions.support.app import ANN, BOB, CAT, GUILD, HIDDEN, TEXT, AppHar
 HOUR_S = 3600
 
 
-@pytest.fixture(params=[1, 2], ids=["one world", "two worlds"])
+@pytest.fixture(params=[1, 2], ids=["leader", "follower"])
 async def app(request: pytest.FixtureRequest) -> AsyncIterator[AppHarness]:
     made = await AppHarness.build(request.param)
     yield made

@@ -76,8 +76,8 @@ async def test_a_faulty_link_is_rejected_and_never_redirected(app: AppHarness) -
         ("code_challenge", {**PKCE, "code_challenge": "short"}),
         ("permissions", {"permissions": "many"}),
     ):
-        for authorize in (True, False):
-            body, query = {"authorize": authorize}, good | fault
+        for granted in (True, False):
+            body, query = {"authorize": granted}, good | fault
             no = await app.expect_error(
                 INVALID_FORM, "answer_oauth2_request", BOB, body, query=query
             )

@@ -34,7 +34,7 @@ DAN, BOT = 1004, 1005
 """A user without a guild, and a bot."""
 
 
-@pytest.fixture(params=[1, 2], ids=["one world", "two worlds"])
+@pytest.fixture(params=[1, 2], ids=["leader", "follower"])
 async def app(request: pytest.FixtureRequest) -> AsyncIterator[AppHarness]:
     made = await AppHarness.build(request.param)
     await made.leader.save([User(id=DAN, username="dan"), User(id=BOT, username="bot", bot=True)])

@@ -270,10 +270,10 @@ async def test_a_file_size_limit_counts_as_a_full_disk(tmp_path: Path, wall: Fak
 WRITER = """
 import asyncio, os, sys, time
 from pathlib import Path
-from hearth.store.files.disk import DiskBlobStore as DiskBlobs
+from hearth.store.files.disk import DiskBlobStore
 
 async def main():
-    blobs = DiskBlobs(Path(sys.argv[1]), wall=time.time)
+    blobs = DiskBlobStore(Path(sys.argv[1]), wall=time.time)
     async def chunks(i):
         for _ in range(10):
             yield bytes([i % 256]) * 100_000
@@ -306,10 +306,10 @@ async def test_a_crash_leaves_no_partial_blobs(tmp_path: Path, wall: FakeWallClo
 ONE = """
 import asyncio, sys, time
 from pathlib import Path
-from hearth.store.files.disk import DiskBlobStore as DiskBlobs
+from hearth.store.files.disk import DiskBlobStore
 
 async def main():
-    blobs = DiskBlobs(Path(sys.argv[1]), wall=time.time)
+    blobs = DiskBlobStore(Path(sys.argv[1]), wall=time.time)
     async def chunks():
         yield b"hello"
     await blobs.put(chunks(), 9)

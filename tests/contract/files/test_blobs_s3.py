@@ -190,15 +190,15 @@ def test_a_missing_driver_is_named(place: BucketLocation, monkeypatch: pytest.Mo
 MEMORY = """
 import asyncio, os, resource, sys, time
 from pathlib import Path
-from tests.contract.files.test_blobs import MANY, FakeWallClock as Wall, in_bucket, put
-from hearth.store.files.bucket import S3Bucket as Bucket, BucketLocation as Place
+from tests.contract.files.test_blobs import MANY, FakeWallClock, in_bucket, put
+from hearth.store.files.bucket import S3Bucket, BucketLocation
 
 def peak():
     return resource.getrusage(resource.RUSAGE_SELF).ru_maxrss >> 10
 
 async def main():
-    place = Place(*sys.argv[2:])
-    blobs = in_bucket(Bucket(place), Path(sys.argv[1]), Wall())
+    place = BucketLocation(*sys.argv[2:])
+    blobs = in_bucket(S3Bucket(place), Path(sys.argv[1]), FakeWallClock())
     await put(blobs, bytes(1 << 20))
     async def chunks():
         for number in range(1600):

@@ -163,8 +163,8 @@ async def test_a_full_database_rejects_only_entries_that_do_not_fit(
 def test_the_error_names_the_setting_if_the_log_cannot_be_mapped(tmp_path: Path):
     script = (
         "import resource; resource.setrlimit(resource.RLIMIT_AS, (2 << 30, 2 << 30));"
-        "from pathlib import Path; from hearth.store.messages.tables import LogTables as Tables;"
-        f"Tables(Path({str(tmp_path)!r}), 1 << 40, sync=True)"
+        "from pathlib import Path; from hearth.store.messages.tables import LogTables;"
+        f"LogTables(Path({str(tmp_path)!r}), 1 << 40, sync=True)"
     )
     done = subprocess.run([sys.executable, "-c", script], capture_output=True, text=True)
     last = done.stderr.splitlines()[-1]

@@ -421,12 +421,12 @@ async def test_check_finds_pins_and_reactions_without_a_message(disk: ReactionLo
 SCRIPT = """
 import asyncio, os, sys
 from pathlib import Path
-from hearth.core.messages.log import LogEntry as Entry, EntryKind as Kind
+from hearth.core.messages.log import LogEntry, EntryKind
 from hearth.store.messages.log import LmdbLog
 
 def committed(outcome):
     for entry, error in outcome:
-        if error is None and entry.kind is not Kind.CREATE:
+        if error is None and entry.kind is not EntryKind.CREATE:
             os.write(1, b"%d %d %d\\n" % (entry.kind, entry.id, entry.user_id))
         entry.note.set_result(error)
 
@@ -435,17 +435,17 @@ async def main(path):
     loop = asyncio.get_running_loop()
     async def put(kind, id, user=0, value=None):
         note = loop.create_future()
-        log.put(Entry(kind, 1, id, value, note=note, name=b"rup", user_id=user))
+        log.put(LogEntry(kind, 1, id, value, note=note, name=b"rup", user_id=user))
         await note
     async def work(user):
         for turn in range(10**9):
             id = turn % 3 + 1
-            await put(Kind.CREATE, id, value=b"x")
-            await put(Kind.MARK, id, user)
+            await put(EntryKind.CREATE, id, value=b"x")
+            await put(EntryKind.MARK, id, user)
             if (turn + user) % 4 == 0:
-                await put(Kind.UNMARK, id, user)
+                await put(EntryKind.UNMARK, id, user)
             if (turn + user) % 37 == 0:
-                await put(Kind.DELETE, id)
+                await put(EntryKind.DELETE, id)
     await asyncio.gather(*(work(user) for user in range(1, 9)))
 
 asyncio.run(main(sys.argv[1]))

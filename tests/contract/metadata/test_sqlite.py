@@ -86,10 +86,10 @@ async def test_a_read_only_file_counts_as_a_full_disk(tmp_path: Path) -> None:
 WRITER = """
 import asyncio, sys
 from hearth.core.users.models import Token, User
-from hearth.store.metadata import SqlMetadataStore as SqlDirectory
+from hearth.store.metadata import SqlMetadataStore
 
 async def main():
-    directory = await SqlDirectory.open(sys.argv[1])
+    directory = await SqlMetadataStore.open(sys.argv[1])
     i = await directory.greatest_id()
     while True:
         i += 1

@@ -343,16 +343,16 @@ async def test_a_crashed_process_does_not_affect_others(apart: MediaEnv) -> None
 
 OWNER = """
 import asyncio, time
-from hearth.core.voice.ports import MediaPermissions as May, MediaSettings
-from hearth.sfu.transport.probe import probe_route as reach
-from hearth.sfu.processes import MediaProcessPool as Processes
-from hearth.sfu.transport.udp import bind_udp as bound
-from tests.sfu.support.listener import RecordingListener as Told
+from hearth.core.voice.ports import MediaPermissions, MediaSettings
+from hearth.sfu.transport.probe import probe_route
+from hearth.sfu.processes import MediaProcessPool
+from hearth.sfu.transport.udp import bind_udp
+from tests.sfu.support.listener import RecordingListener
 
 async def main():
     settings = MediaSettings(host="127.0.0.1", hosts=())
-    media = Processes(Told(), [bound("127.0.0.1", 0)], settings)
-    media.join(1, 11, May(True, True, True, False))
+    media = MediaProcessPool(RecordingListener(), [bind_udp("127.0.0.1", 0)], settings)
+    media.join(1, 11, MediaPermissions(True, True, True, False))
     while not media.health()[0].resident_bytes:
         await asyncio.sleep(0.01)
     print(media.health()[0].pid, flush=True)

@@ -419,11 +419,11 @@ async def test_a_server_from_the_setup_page_restores_from_a_bucket(
 _SWAP = """
 import sys
 from hearth.config import load
-from hearth.server.backups.apply_recovery import apply_recovery as carry_out
-from tests.support import crash_injection as killing
+from hearth.server.backups.apply_recovery import apply_recovery
+from tests.support import crash_injection
 config = load(None, {}, {"server.data": sys.argv[1]})
-killing.arm()
-carry_out(config)
+crash_injection.arm()
+apply_recovery(config)
 """
 
 

@@ -232,7 +232,7 @@ async def friends(gateway_env: GatewayEnv) -> None:
     await gateway_env.settle()
 
 
-@pytest.fixture(params=[1, 2], ids=["one world", "two worlds"])
+@pytest.fixture(params=[1, 2], ids=["leader", "follower"])
 async def either(request: pytest.FixtureRequest) -> Any:
     """Return one Runtime, or two where the second follows the first, with ann's guild and bob."""
     made = await GatewayEnv.build(request.param)

@@ -71,7 +71,7 @@ def test_root_hears_about_a_secret_that_the_server_cannot_read(tmp_path: Path) -
     "code",
     [
         "from hearth.store.images.worker import main; main()",
-        "from hearth.util.parent_process import exit_with_parent as end_with; end_with(0)",
+        "from hearth.util.parent_process import exit_with_parent; exit_with_parent(0)",
     ],
 )
 def test_helpers_are_killed_before_the_server_if_memory_runs_out(code: str) -> None:

@@ -320,7 +320,7 @@ async def test_data_exports_live_in_the_bucket(
 
 LATE_CALLBACK = """
 import asyncio, sys, time
-from hearth.store.files.bucket import S3Bucket as Bucket, BucketLocation as Place
+from hearth.store.files.bucket import S3Bucket, BucketLocation
 
 class Loop(asyncio.SelectorEventLoop):
     def call_soon_threadsafe(self, *args, **named):
@@ -334,7 +334,7 @@ class SlowEnd:
 
 sys.modules["slow"] = SlowEnd()
 with asyncio.Runner(loop_factory=Loop) as runner:
-    assert runner.run(Bucket(Place(*sys.argv[1:])).item("none")) is None
+    assert runner.run(S3Bucket(BucketLocation(*sys.argv[1:])).item("none")) is None
 """
 
 

@@ -29,7 +29,7 @@ def here(**more: Any) -> NotifiablePost:
     """Return a message of bob in a guild's channel, one second old."""
     common: dict[str, Any] = {
         "id": 500, "channel_id": CHANNEL, "guild_id": GUILD, "author_id": BOB, "at_ms": NOW - 1000,
-        "places": (CHANNEL, CATEGORY),
+        "channel_ancestry": (CHANNEL, CATEGORY),
     }  # fmt: skip
     return NotifiablePost(**common | more)
 

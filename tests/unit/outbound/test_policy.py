@@ -95,10 +95,10 @@ def test_a_url_names_an_allowed_port_and_host(url: str):
 
 SLOW = """
 import asyncio, threading
-from hearth.net.outbound.policy import OutboundPolicy as Outside
+from hearth.net.outbound.policy import OutboundPolicy
 
 async def main():
-    outside = Outside(look_up=lambda host: threading.Event().wait())
+    outside = OutboundPolicy(look_up=lambda host: threading.Event().wait())
     try:
         await asyncio.wait_for(outside.resolve("a.example", 80), 0.01)
     except TimeoutError:

@@ -20,7 +20,7 @@ COUNT = 20
 SCRIPT = """
 import asyncio, os, sys
 from pathlib import Path
-from hearth.core.messages.log import LogEntry as Entry, EntryKind as Kind
+from hearth.core.messages.log import LogEntry, EntryKind
 from hearth.store.messages.log import LmdbLog
 
 def committed(outcome):
@@ -33,7 +33,7 @@ async def main(path, sync, count):
     log = LmdbLog(Path(path), committed, reserve_bytes=0, map_size_bytes=1 << 30, sync=sync)
     for id in range(1, count + 1):
         future = asyncio.get_running_loop().create_future()
-        log.put(Entry(Kind.CREATE, 1, id, b"x" * 200, b"nonce%d" % id, future))
+        log.put(LogEntry(EntryKind.CREATE, 1, id, b"x" * 200, b"nonce%d" % id, future))
         await future
     await log.close()
 

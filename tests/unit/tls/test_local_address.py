@@ -9,7 +9,7 @@ import pytest
 
 from tests.support.requirements import probe, require_program
 
-ASK = "from hearth.util.addresses import local_ipv4 as own_ipv4; print(own_ipv4())"
+ASK = "from hearth.util.addresses import local_ipv4; print(local_ipv4())"
 
 # The renamed loopback stands for a network card: every kernel has it, and it runs at once.
 MACHINE = """

@@ -100,6 +100,6 @@ def test_other(number):
 
 
 def test_an_exclusive_test_waits_for_all_other_workers(tmp_path: Path) -> None:
-    options = "-p", "xdist.plugin", "-p", "tests.exclusive", "-n2", f"--basetemp={tmp_path}/tmp"
+    options = "-p", "xdist.plugin", "-p", "tests.support.exclusive", "-n2", f"--basetemp={tmp_path}/tmp"
     _, output = run(tmp_path, *options, source=EXCLUSIVE_SAMPLE)
     assert "5 passed" in output
