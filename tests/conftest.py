@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Any
 import pytest
 from xdist.scheduler import LoadFileScheduling
 
-from tests.support.exclusive import is_exclusive
 from tests.support import fork_server
+from tests.support.exclusive import is_exclusive
 from tests.support.requirements import missing
 
 if TYPE_CHECKING:

@@ -26,7 +26,7 @@ EDITED = EXAMPLE + 'password = "secret"\n'
 def package(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.syspath_prepend(ROOT / "packaging")
     base = importlib.import_module("release.base")
-    build = base.Build(base.native(), "2.0", 1_700_000_000, tmp_path, fast=True)
+    build = base.Build(base.native_architecture(), "2.0", 1_700_000_000, tmp_path, fast=True)
     write(build.tree / "share/licenses.txt", "")
     return importlib.import_module("release.deb").write(build, tmp_path)
 

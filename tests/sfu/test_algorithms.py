@@ -398,12 +398,12 @@ def test_a_growing_round_trip_time_lowers_the_estimate():
 
 
 said = st.one_of(
-    st.tuples(st.just("remb"), st.floats(0, 1e9)),
+    st.tuples(st.just("on_remb"), st.floats(0, 1e9)),
     st.tuples(st.just("loss"), st.tuples(st.floats(0, 1), st.integers(0, (1 << 32) - 1))),
-    st.tuples(st.just("trip"), st.floats(0, 100)),
+    st.tuples(st.just("on_rtt"), st.floats(0, 100)),
     st.tuples(st.just("missed"), st.integers(0, 100)),
     st.tuples(st.just("rate"), st.floats(0, 1e8)),
-    st.tuples(st.just("more"), st.floats(0, 1e9)),
+    st.tuples(st.just("next_bitrate"), st.floats(0, 1e9)),
 )
 
 
@@ -418,7 +418,7 @@ def test_the_estimate_stays_within_its_limits(
             line.on_loss(1, *value)
         elif kind == "missed":
             line.on_nack(int(value))
-        elif kind in ("remb", "trip"):
+        elif kind in ("on_remb", "on_rtt"):
             getattr(line, kind)(value, now)
         else:
             setattr(line, kind, value)

@@ -41,7 +41,7 @@ async def test_every_input_of_a_receiver_list_invalidates_it(rig: SfuRig) -> Non
     codes += [const for code in codes for const in code.co_consts if hasattr(const, "co_names")]
     names = {name for code in codes for name in code.co_names} - exempt
     inputs = [(owner, name) for owner in (peer, peer.webrtc) for name in names & vars(owner).keys()]
-    assert {"bot", "may", "address"} <= {name for _, name in inputs}
+    assert {"bot", "permissions", "address"} <= {name for _, name in inputs}
     for owner, name in inputs:
         assert isinstance(vars(type(owner)).get(name), RoutingInput), name
         value, peer.microphone.changed = getattr(owner, name), False

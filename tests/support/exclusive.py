@@ -13,7 +13,7 @@ import pytest
 
 EXCLUSIVE_TESTS = {
     "test_a_direct_call_switches_to_the_server_without_gaps",
-    "test_people_in_firefox_and_chromium_hear_and_see_each_other",
+    "test_users_in_firefox_and_chromium_hear_and_see_each_other",
     "test_the_call_goes_on_before_the_proxy_notices",
 }
 """Real-time media tests that fail on a busy CPU. The scheduler sees test IDs, but no markers."""

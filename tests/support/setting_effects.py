@@ -105,7 +105,8 @@ SETTINGS = {
         "name name_localizations description description_localizations",
         {
             "actions/bots/commands/invocations.py": "options",
-            "core/bots/commands/permissions.py": "default_member_permissions dm_permission contexts nsfw "
+            "core/bots/commands/permissions.py": "default_member_permissions "
+            "dm_permission contexts nsfw "
             "integration_types default_permission:default_member_permissions",
         },
     ),
@@ -131,7 +132,8 @@ SETTINGS = {
     ),
     "update_notification_settings": Effects(
         applied={
-            "core/notifications/rules.py": "message_notifications muted:muted_at mute_config:mute_until_ms "
+            "core/notifications/rules.py": "message_notifications muted:muted_at "
+            "mute_config:mute_until_ms "
             "suppress_everyone suppress_roles mobile_push channel_overrides:overrides",
             "actions/community/scheduled_events/scheduler.py": "mute_scheduled_events",
             "web/src/store/notify.ts": "hide_muted_channels",
@@ -140,7 +142,8 @@ SETTINGS = {
     ),
     "update_notification_preferences": Effects(
         applied={
-            "core/notifications/rules.py": "keywords delay_s quiet_hours time_zone allowed_user_ids",
+            "core/notifications/rules.py": "keywords delay_s quiet_hours time_zone "
+            "allowed_user_ids",
             "actions/notifications/email_digests.py": "show_text mail",
         }
     ),

@@ -64,7 +64,8 @@ SCROLL_JS = """async ([pixels, seconds]) => {
 }"""
 """Scrolls up in every frame, until the start of the channel or for some seconds."""
 
-BLANK_PAGE = """<body style="margin: 0"><div data-timeline style="height: 100vh; overflow-y: scroll">
+BLANK_PAGE = """<body style="margin: 0">
+<div data-timeline style="height: 100vh; overflow-y: scroll">
 <div style="height: 10000000px"></div></div>"""
 """A page without content that scrolls in the same way."""
 
@@ -113,7 +114,8 @@ async def _measure(scale: Scale, address: str, path: str, token: str) -> list[Re
             parts.append(_on_time_share(client) / _on_time_share(blank))
             longest.append(max(client["tasks"], default=0.0))
             progress(
-                f"  round {number + 1}: {_on_time_share(client):.1%} of {len(client['gaps'])} frames in"
+                f"  round {number + 1}: {_on_time_share(client):.1%} of "
+                f"{len(client['gaps'])} frames in"
                 f" time, blank page {_on_time_share(blank):.1%}, longest task {longest[-1]:.0f} ms,"
                 f" {len(client['tasks'])} above 50 ms, {client['waited']} frames at the upper end"
             )

@@ -183,7 +183,8 @@ class CpuBenchmark:
                 node.env["HEARTH_SERVER_WORKERS"] = str(WORKERS)
         many, _ = await self.heard(*alone)
         progress(
-            f"  one message at a time: {format_spread(few, 0)} µs, with more workers {format_spread(many, 0)}"
+            f"  one message at a time: {format_spread(few, 0)} µs, with more workers "
+            f"{format_spread(many, 0)}"
         )
         return [(each - median(few)) / (2 * (WORKERS - 1)) for each in many]
 

@@ -194,7 +194,8 @@ def search(scale: Scale) -> list[Result]:
     slowest = sorted(((median(v), k) for k, v in by_kind.items()), reverse=True)
     shown = ", ".join(f"{kind} {ms:.0f}" for ms, kind in slowest[:5])
     result = (
-        f"{format_spread(out['p95'], 1)}; median {median(out['p50']):.1f}, p99 {median(out['p99']):.1f}, "
+        f"{format_spread(out['p95'], 1)}; median {median(out['p50']):.1f}, p99 "
+        f"{median(out['p99']):.1f}, "
         f"{median(out['rate']):.0f} a second"
     )
     return [
@@ -214,7 +215,8 @@ def search(scale: Scale) -> list[Result]:
         ),
         Result(
             "year.search.ack",
-            f"{format_spread(out['ack'], 1)}; {format_spread(out['alone'], 1)} while nobody searches",
+            f"{format_spread(out['ack'], 1)}; {format_spread(out['alone'], 1)} while "
+            f"nobody searches",
             "",
             None,
         ),
@@ -366,7 +368,8 @@ def restore(scale: Scale) -> list[Result]:
             status, text = get(server, path, made.owner_token)
             if status != 200 or len(json.loads(text)) != 50:
                 raise BenchmarkError(f"what was restored cannot be read: {status}")
-        progress(f"  round {i + 1}: stood still {barrier[-1]:.1f} ms, ack p99 {ack['while'][-1]:.1f} ms,"
+        progress(f"  round {i + 1}: stood still {barrier[-1]:.1f} ms, ack p99 "
+        f"{ack['while'][-1]:.1f} ms,"
             f" backup {took[-1]:.0f} s, restored in {back[-1]:.0f} s")  # fmt: skip
     for each in (place, other):
         shutil.rmtree(each)

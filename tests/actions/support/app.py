@@ -146,7 +146,7 @@ class FollowerLog(RemoteLog):
             return await handle_log_read(log, data) if kind is FrameKind.READ else b""
 
         super().__init__(ask)
-        for name in ("last_id", "last_pin_ms", "pinned", "pins"):
+        for name in ("last_id", "last_pin_ms", "is_pinned", "pins"):
             setattr(self, name, getattr(log, name))
 
 
@@ -190,10 +190,10 @@ class AppHarness:
         log = MemoryLog(wall=clock.wall)
         blobs, drafts = MemoryBlobStore(wall=clock.wall), tempfile.TemporaryDirectory()
         more: dict[str, Any] = {
-            "directory": directory,
+            "metadata": directory,
             "log": log,
             "blobs": blobs,
-            "pictures": ImagePool(blobs, MemoryBlobStore(wall=clock.wall), Path(drafts.name)),
+            "images": ImagePool(blobs, MemoryBlobStore(wall=clock.wall), Path(drafts.name)),
             "bus": bus,
             "clock": clock,
             "tasks": tasks,

@@ -206,7 +206,7 @@ async def main():
     before = peak()
     kept = await blobs.put(chunks(), MANY)
     sent = peak()
-    await blobs._recent.delete(kept.hash, MANY)
+    await blobs._cache.delete(kept.hash, MANY)
     size = 0
     async for piece in blobs.read(kept.hash):
         size += len(piece)

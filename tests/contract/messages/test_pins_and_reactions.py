@@ -428,14 +428,14 @@ def committed(outcome):
     for entry, error in outcome:
         if error is None and entry.kind is not EntryKind.CREATE:
             os.write(1, b"%d %d %d\\n" % (entry.kind, entry.id, entry.user_id))
-        entry.note.set_result(error)
+        entry.context.set_result(error)
 
 async def main(path):
     log = LmdbLog(Path(path), committed, reserve_bytes=0, map_size_bytes=1 << 30)
     loop = asyncio.get_running_loop()
     async def put(kind, id, user=0, value=None):
         note = loop.create_future()
-        log.put(LogEntry(kind, 1, id, value, note=note, name=b"rup", user_id=user))
+        log.put(LogEntry(kind, 1, id, value, context=note, name=b"rup", user_id=user))
         await note
     async def work(user):
         for turn in range(10**9):

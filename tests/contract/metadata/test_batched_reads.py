@@ -46,7 +46,15 @@ async def _people(store: SqlMetadataStore) -> None:
 
 
 @pytest.mark.parametrize(
-    "name", ["home", "home_of", "entering", "watchers", "private_channels", "private_channel_ids"]
+    "name",
+    [
+        "load_snapshot",
+        "aggregate_id_of",
+        "ready_data",
+        "presence_watchers",
+        "open_dms",
+        "dm_channel_ids",
+    ],
 )
 async def test_each_caller_gets_only_its_own_rows(store: SqlMetadataStore, name: str) -> None:
     read = getattr(store, name)

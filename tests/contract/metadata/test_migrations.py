@@ -55,7 +55,7 @@ def tables(connection: SqliteConnection) -> set[str]:
 def test_every_migration_has_a_golden_dump() -> None:
     """Check that each migration has its golden files.
 
-    NAME.sql is a dump of a database with `worlds.WORLD`, made when NAME was the newest migration.
+    NAME.sql is a dump of a database with `ENTITIES`, made when NAME was the newest migration.
     NAME.json is the result of `stored_entities` at that time, as [type, fields]. These files never
     change.
     """

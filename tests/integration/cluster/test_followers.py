@@ -128,7 +128,7 @@ async def test_sessions_identify_again_if_events_cannot_be_repeated(
         await group.gateway_env.call("create_pin", ANN, channel_id=TEXT, message_id=message)
     else:
         monkeypatch.setattr(
-            *((feed, "KEPT_BYTES") if lost == "frames" else (missed_messages, "MOST_ROWS")), 0
+            *((feed, "KEPT_BYTES") if lost == "frames" else (missed_messages, "MAX_ROWS")), 0
         )
     await group.replace_leader()
     await group.say("secret")
@@ -249,7 +249,7 @@ async def test_the_users_of_a_lost_node_go_offline(
     monkeypatch: pytest.MonkeyPatch,
     with_owner: bool,
 ) -> None:
-    monkeypatch.setattr(stale_state if with_owner else leader, "ABSENT_S", 0.1)
+    monkeypatch.setattr(stale_state if with_owner else leader, "OFFLINE_DELAY_S", 0.1)
     lost = await group.follower(2)
     await lost.connect(ANN)
     await wait_until(lambda: received_statuses(bob, ANN) == ["online"])

@@ -208,7 +208,7 @@ async def test_a_new_friend_gets_a_status_that_changes_meanwhile(gateway_env: Ga
 async def test_a_new_friend_gets_no_status_from_before(gateway_env: GatewayEnv) -> None:
     ann, bob, cat = [await gateway_env.connect(f"token{each}") for each in (ANN, BOB, CAT)]
     await gateway_env.call("create_relationship", CAT, {}, user_id=BOB)
-    gate = CallBarrier(gateway_env, "audiences")
+    gate = CallBarrier(gateway_env, "presence_audiences")
     ann.say((3, {"status": "idle"}))
     await gate.reached.wait()
     hiding = asyncio.ensure_future(
@@ -224,7 +224,7 @@ async def test_a_new_friend_gets_no_status_from_before(gateway_env: GatewayEnv) 
 async def test_a_guild_that_loads_delays_no_other_one(gateway_env: GatewayEnv) -> None:
     bob = await gateway_env.connect("token12")
     await gateway_env.guild(FAR, BOB)
-    gate = CallBarrier(gateway_env, "home")
+    gate = CallBarrier(gateway_env, "load_snapshot")
     async with asyncio.timeout(WAIT_TIMEOUT_S):
         for status in ("idle", "dnd"):
             await send(gateway_env.runtime, change(bob, status))

@@ -285,7 +285,7 @@ async def test_account_changes_while_ready_is_built_are_included(either: Gateway
         ("update_notification_settings", {"suppress_everyone": True}, {"guild_id": str(GUILD_ID)}),
     ]
     for name, body, params in changes:
-        gate = CallBarrier(either, "entering", first=True)
+        gate = CallBarrier(either, "ready_data", first=True)
         ann = await either.connect("token11", gateway=last, settle=False)
         await gate.reached.wait()
         await either.call(name, ANN, body, **params)

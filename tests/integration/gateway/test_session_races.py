@@ -40,7 +40,7 @@ async def test_a_member_removed_while_ready_is_built_gets_no_guild(gateway_env: 
 async def test_a_member_can_be_removed_while_another_guild_loads(gateway_env: GatewayEnv) -> None:
     await gateway_env.call("join_guild", OPERATOR, {"user": "12"}, guild_id=OTHER_GUILD_ID)
     gateway_env.runtime.aggregates.clear()
-    gate = CallBarrier(gateway_env, "home")
+    gate = CallBarrier(gateway_env, "load_snapshot")
     bob = await gateway_env.connect("token12", settle=False)
     await gate.reached.wait()
     gate.open()
@@ -152,7 +152,7 @@ async def test_disconnecting_during_a_resume_keeps_the_session(gateway_env: Gate
     session = bob.session
     bob.cut()
     gateway_env.runtime.tokens._principals.clear()
-    gate = CallBarrier(gateway_env, "caller")
+    gate = CallBarrier(gateway_env, "token_owner")
     again = MemoryClient(gateway_env.gateway)
     again.say((6, {"token": "token12", "session_id": session.id, "seq": bob.seq}))
     await gate.reached.wait()
@@ -164,7 +164,7 @@ async def test_disconnecting_during_a_resume_keeps_the_session(gateway_env: Gate
 
 
 async def test_a_token_revoked_during_authentication_is_rejected(gateway_env: GatewayEnv) -> None:
-    gate = CallBarrier(gateway_env, "caller")
+    gate = CallBarrier(gateway_env, "token_owner")
     work = asyncio.ensure_future(gateway_env.runtime.tokens.authenticate("token12"))
     await gate.reached.wait()
     await gateway_env.call("logout", BOB)
@@ -214,7 +214,7 @@ async def test_commands_sent_with_identify_run_after_it(gateway_env: GatewayEnv)
 async def test_successive_statuses_keep_their_order(gateway_env: GatewayEnv) -> None:
     ann, bob = await gateway_env.connect("token11"), await gateway_env.connect("token12")
     ann.take()
-    gate = CallBarrier(gateway_env, "audiences")
+    gate = CallBarrier(gateway_env, "presence_audiences")
     bob.say((3, {"status": "idle"}))
     await gate.reached.wait()
     bob.say((3, {"status": "dnd"}))
@@ -228,7 +228,7 @@ async def test_statuses_of_two_sessions_are_sent_in_order(gateway_env: GatewayEn
     ann, desk = await gateway_env.connect("token11"), await gateway_env.connect("token12")
     phone = await gateway_env.connect("token12")
     ann.take()
-    gate = CallBarrier(gateway_env, "audiences", first=True)
+    gate = CallBarrier(gateway_env, "presence_audiences", first=True)
     desk.say((3, {"status": "dnd"}))
     await gate.reached.wait()
     phone.say((3, {"status": "idle"}))

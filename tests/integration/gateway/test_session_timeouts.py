@@ -390,7 +390,7 @@ async def test_log_ins_wait_while_the_presences_of_earlier_ones_are_due(
     gateway_env: GatewayEnv,
 ) -> None:
     gateway_env.gateway.login_queue = LoginQueue(1, slot_timeout_s=3600)
-    gate = CallBarrier(gateway_env, "audiences")
+    gate = CallBarrier(gateway_env, "presence_audiences")
     identifying(gateway_env, BOB)
     await gate.reached.wait()
     ann, cat = identifying(gateway_env, ANN, CAT)
@@ -408,7 +408,7 @@ async def test_one_user_cannot_stop_other_log_ins(
     gateway_env: GatewayEnv, most: int, hold_s: float
 ) -> None:
     gateway_env.gateway.login_queue = LoginQueue(most, hold_s)
-    gate = CallBarrier(gateway_env, "audiences")
+    gate = CallBarrier(gateway_env, "presence_audiences")
     async with asyncio.timeout(WAIT_TIMEOUT_S):
         identifying(gateway_env, BOB, BOB, BOB)
         await wait_until(lambda: len(gateway_env.gateway.sessions) == 3)

@@ -239,7 +239,10 @@ async def test_mentions_are_listed_in_the_message(guild_env: GuildEnv) -> None:
     roles = f"/guilds/{guild_env.guild}/roles"
     role = (await guild_env.ann.post(roles, {"name": "r", "mentionable": True})).body["id"]
     closed = (await guild_env.ann.post(roles, {"name": "s"})).body["id"]
-    content = f"<@{guild_env.bob.id}> <@!{guild_env.ann.id}> <@&{role}> <@&{closed}> @everyone <@5> `<@1>`"
+    content = (
+        f"<@{guild_env.bob.id}> <@!{guild_env.ann.id}> <@&{role}> <@&{closed}> "
+        f"@everyone <@5> `<@1>`"
+    )
     mine = (await send(guild_env, content=content)).body
     assert [mention["id"] for mention in mine["mentions"]] == [
         str(guild_env.bob.id),

@@ -334,7 +334,7 @@ class SlowEnd:
 
 sys.modules["slow"] = SlowEnd()
 with asyncio.Runner(loop_factory=Loop) as runner:
-    assert runner.run(S3Bucket(BucketLocation(*sys.argv[1:])).item("none")) is None
+    assert runner.run(S3Bucket(BucketLocation(*sys.argv[1:])).head("none")) is None
 """
 
 

@@ -116,7 +116,7 @@ class InProcessCluster:
         self, log: Any, bus: MemoryBus, placement: Any, tasks: BackgroundTasks
     ) -> Runtime:
         """Return the runtime of one process."""
-        shared = ("directory", "blobs", "pictures", "clock", "settings")
+        shared = ("metadata", "blobs", "images", "clock", "settings")
         more = {name: getattr(self.gateway_env.runtime, name) for name in shared}
         ids = SnowflakeGenerator(self.epoch)
         return Runtime(log=log, bus=bus, placement=placement, ids=ids, tasks=tasks, **more)

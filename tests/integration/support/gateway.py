@@ -200,10 +200,10 @@ class GatewayEnv:
         self.log = MemoryLog(wall=self.clock.wall)
         blobs, self.drafts = MemoryBlobStore(wall=self.clock.wall), tempfile.TemporaryDirectory()
         more: dict[str, Any] = {
-            "directory": directory,
+            "metadata": directory,
             "log": self.log,
             "blobs": blobs,
-            "pictures": ImagePool(blobs, MemoryBlobStore(), Path(self.drafts.name)),
+            "images": ImagePool(blobs, MemoryBlobStore(), Path(self.drafts.name)),
             "bus": self.bus,
             "clock": self.clock,
             "tasks": self.tasks,

@@ -41,7 +41,8 @@ PAGES = {
     "plain text": PageMetadata(),
     "<title>Only this</title>": PageMetadata(title="Only this"),
     "<TITLE>One</TITLE><svg><title>Two</title></svg>": PageMetadata(title="One"),
-    "<title>a</title><body><title>b</title><meta name=description content=c>": PageMetadata(title="a"),
+    "<title>a</title><body><title>b</title><meta name=description "
+    "content=c>": PageMetadata(title="a"),
     "<title>cut": PageMetadata(title="cut"),
     "<meta name='twitter:title' content='t'><meta name='twitter:image' content='//b.example/i'>":
         PageMetadata(title="t", picture="https://b.example/i"),
@@ -49,7 +50,8 @@ PAGES = {
         PageMetadata(picture="https://a.example/x/i.png"),
     "<meta property=og:image content='http://[bad'>": PageMetadata(),
     "<meta property=og:title content='a\x00\x07\x7fb'>": PageMetadata(title="ab"),
-    "<meta property=og:title><meta property=og:title content=' '><title>t</title>": PageMetadata(title="t"),
+    "<meta property=og:title><meta property=og:title content=' "
+    "'><title>t</title>": PageMetadata(title="t"),
     "<meta name=theme-color content='rgb(1,2,3)'><meta content=x>": PageMetadata(),
 }  # fmt: skip
 

@@ -98,7 +98,7 @@ import asyncio, threading
 from hearth.net.outbound.policy import OutboundPolicy
 
 async def main():
-    outside = OutboundPolicy(look_up=lambda host: threading.Event().wait())
+    outside = OutboundPolicy(resolve_host=lambda host: threading.Event().wait())
     try:
         await asyncio.wait_for(outside.resolve("a.example", 80), 0.01)
     except TimeoutError:

@@ -64,14 +64,14 @@ def test_screens_offer_no_inert_setting() -> None:
 
 def test_every_other_permission_is_checked() -> None:
     checked = words_in(
-        "actions/**/*.py", "net/voice/*.py", "core/voice/permissions.py", "core/command_*.py"
+        "actions/**/*.py", "net/voice/*.py", "core/voice/permissions.py", "core/bots/commands/*.py"
     )
     assert PERMISSION_BITS.keys() - checked == {*INERT_PERMISSIONS}
 
 
 def test_every_option_of_the_config_file_is_read() -> None:
     read = words_in(
-        "server/*.py", "commands/*.py", "net/**/*.py", "store/**/*.py", "config/derived.py"
+        "server/**/*.py", "commands/**/*.py", "net/**/*.py", "store/**/*.py", "config/derived.py"
     )
     sections = (getattr(section.type, "__struct_fields__", ()) for section in fields(Config))
     assert {option for section in sections for option in section} - read == set()

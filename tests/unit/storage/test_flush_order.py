@@ -27,7 +27,7 @@ def committed(outcome):
     for entry, error in outcome:
         assert error is None
         os.write(1, b"ack %d\\n" % entry.id)
-        entry.note.set_result(None)
+        entry.context.set_result(None)
 
 async def main(path, sync, count):
     log = LmdbLog(Path(path), committed, reserve_bytes=0, map_size_bytes=1 << 30, sync=sync)

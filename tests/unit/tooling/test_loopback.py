@@ -38,7 +38,7 @@ def test_only_this_machine_is_connected_to(host: str):
 def test_the_rule_holds_for_the_whole_process():
     """`sys.audit` only reports an event, so nobody is asked even if the rule fails."""
     script = (
-        "import sys; from tests.support import loopback; loopback.keep()\n"
+        "import sys; from tests.support import loopback; loopback.enforce()\n"
         "sys.audit('socket.getaddrinfo', 'hearth.invalid', 80, 0, 0, 0)"
     )
     done = subprocess.run([sys.executable, "-c", script], capture_output=True, text=True)

@@ -40,7 +40,8 @@ def test_many_rounds(): assert False
 def run(project: Path, *options: str, source: str = SAMPLE) -> tuple[int, str]:
     (project / "test_sample.py").write_text(source)
     (project / "pytest.ini").write_text(
-        "[pytest]\naddopts = -p tests.support.tiers -p tests.support.outcomes\nmarkers =\n slow\n soak\n"
+        "[pytest]\naddopts = -p tests.support.tiers -p tests.support.outcomes\nmarkers "
+        "=\n slow\n soak\n"
     )
     env = {"PYTHONPATH": str(ROOT), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "PYTEST_ADDOPTS": ""}
     command = sys.executable, "-m", "pytest", "-q", "--color=no", *options
@@ -100,6 +101,13 @@ def test_other(number):
 
 
 def test_an_exclusive_test_waits_for_all_other_workers(tmp_path: Path) -> None:
-    options = "-p", "xdist.plugin", "-p", "tests.support.exclusive", "-n2", f"--basetemp={tmp_path}/tmp"
+    options = (
+        "-p",
+        "xdist.plugin",
+        "-p",
+        "tests.support.exclusive",
+        "-n2",
+        f"--basetemp={tmp_path}/tmp",
+    )
     _, output = run(tmp_path, *options, source=EXCLUSIVE_SAMPLE)
     assert "5 passed" in output
