@@ -6,6 +6,7 @@ import os
 import signal
 import socket
 import sys
+import time
 from collections.abc import Sequence
 from contextlib import suppress
 from itertools import combinations
@@ -21,7 +22,7 @@ from hearth.core.cluster.status import STATUS_SOCKET
 from hearth.store.sql.postgres_slots import PostgresSlotStore
 from tests.support import hang_injection
 from tests.support.cluster.namespaces import NamespaceBridge, NetworkNamespace
-from tests.support.harness import Client, Server, reserve_port
+from tests.support.harness import Client, Server, is_running, reserve_port
 from tests.support.services import cassandra, postgres
 from tests.support.services.s3 import S3Server, settings
 
@@ -98,9 +99,13 @@ class Node(Server):
     def signal(self, number: signal.Signals) -> None:
         """Send a signal to all processes of the node."""
         assert self.process is not None
-        for pid in (self.process.pid, *_descendants(self.process.pid)):
+        pids = self.process.pid, *_descendants(self.process.pid)
+        for pid in pids:
             with suppress(ProcessLookupError):  # A node that lost its lease ends with its helpers.
                 os.kill(pid, number)
+        # A killed process keeps its sockets and locks until the scheduler lets it exit.
+        while number == signal.SIGKILL and any(map(is_running, pids)):
+            time.sleep(0.01)
 
 
 def _descendants(pid: int) -> list[int]:
