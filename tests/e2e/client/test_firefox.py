@@ -149,7 +149,8 @@ async def seen(look: Callable[[], Awaitable[dict[str, int]]], width: range) -> N
     """Wait for a video of this width, and then for more frames of it."""
     last, decoded = {"width": 0, "shown": 0, "decoded": 0}, 0
     try:
-        async with asyncio.timeout(30):
+        # A sender enables its larger layers only after its bandwidth estimate has ramped up.
+        async with asyncio.timeout(60):
             while not (last["width"] in width and last["shown"] == last["width"]):
                 await asyncio.sleep(POLL_INTERVAL_S)
                 last = await look()
