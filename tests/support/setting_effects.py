@@ -132,7 +132,7 @@ SETTINGS = {
     ),
     "update_notification_settings": Effects(
         applied={
-            "core/notifications/rules.py": "message_notifications muted:muted_at "
+            "core/notifications/rules.py": "message_notifications muted:is_muted_at "
             "mute_config:mute_until_ms "
             "suppress_everyone suppress_roles mobile_push channel_overrides:overrides",
             "actions/community/scheduled_events/scheduler.py": "mute_scheduled_events",

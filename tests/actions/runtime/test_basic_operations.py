@@ -118,8 +118,8 @@ async def test_rate_limit_errors_say_when_to_retry(app: AppHarness):
         app, RATE_LIMITED, "create_message", BOB, {"content": "x"}, channel_id=TEXT
     )
     assert said.extra["retry_after"] == 5.0
-    assert said.limit is not None
-    assert said.limit.remaining == 0
+    assert said.rate_limit is not None
+    assert said.rate_limit.remaining == 0
     app.clock.seconds += 5
     assert await app.call("create_message", BOB, {"content": "x"}, channel_id=TEXT)
 

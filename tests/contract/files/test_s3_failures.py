@@ -286,7 +286,16 @@ async def test_a_repeated_fetch_in_the_console_keeps_verified_files(provider, si
         work = tmp_path / f"work-{limit}"
         allow_downloads(provider, limit)
         await handle_request(
-            RestoreRequest(step="prepare", backup="2026-01-01.1", key=site.key, settings=site.settings,
-                 place={}, staying={}, storage=site.storage, data=site.data, work=work)
-        )  # fmt: skip
+            RestoreRequest(
+                step="prepare",
+                backup="2026-01-01.1",
+                key=site.key,
+                settings=site.settings,
+                place={},
+                staying={},
+                storage=site.storage,
+                data=site.data,
+                work=work,
+            )
+        )
     assert {each.name for each in (work / FETCHED_DIR).glob("blobs/*/*/*")} == hashes

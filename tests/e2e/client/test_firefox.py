@@ -317,7 +317,7 @@ async def test_lost_video_packets_are_sent_again(firefox: Firefox, blank: str) -
         assert seen["nackCount"] > before["nackCount"]
         assert one.up.lost > 12
         assert one.peer.webrtc is not None
-        media = [source for source in one.peer.webrtc.sources.values() if not source.repairs]
+        media = [source for source in one.peer.webrtc.sources.values() if not source.is_rtx]
         one.up.loss = two.down.loss = 0.0
         now = call.sfu.now()
         assert sum(each.reception.report(now).lost for each in media) < one.up.lost / 3

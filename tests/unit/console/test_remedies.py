@@ -35,7 +35,7 @@ def keys_of(file: Path) -> set[str]:
 
 
 def test_each_alert_has_a_remedy() -> None:
-    sources = [*(ROOT / "hearth").glob("[!w]*/**/*.py"), *(ROOT / "hearth/runtime").glob("*.py")]
+    sources = ROOT.glob("hearth/[!w]*/**/*.py")
     keys = {key for file in sources if "raise_alert(" in file.read_text() for key in keys_of(file)}
     table = (PAGES / "server/remedies.ts").read_text()
     assert keys | service_alerts.ALERT_KEYS == set(
@@ -58,7 +58,7 @@ def test_each_check_has_a_remedy() -> None:
 def test_the_server_gives_each_advice_with_its_own_button() -> None:
     advice = re.findall(r'\{ advice: "(\w+)"', (PAGES / "server/remedies.ts").read_text())
     assert {"", *advice} == set(get_args(get_type_hints(Finding)["advice"]))
-    checks = "".join(each.read_text() for each in (ROOT / "hearth/commands").glob("checkup*.py"))
+    checks = "".join(each.read_text() for each in (ROOT / "hearth/commands/doctor").glob("*.py"))
     assert [each for each in advice if not re.search(f'advice=.*"{each}"', checks)] == []
 
 

@@ -212,7 +212,7 @@ async def test_archived_threads_of_the_same_moment_span_pages() -> None:
 async def test_buckets_are_kept_by_all_users_of_a_token(discord: FakeDiscord) -> None:
     discord.limit, discord.window_s = 2, 0.03
     service, channel = discord.service(), discord.community.id("general")
-    await asyncio.gather(*(service.post(discord.token, channel, "Hello") for _ in range(9)))
+    await asyncio.gather(*(service.post_message(discord.token, channel, "Hello") for _ in range(9)))
     assert (len(discord.posted), discord.invalid) == (9, 0)
 
 
@@ -220,7 +220,9 @@ async def test_the_global_limit_is_kept(discord: FakeDiscord) -> None:
     discord.per_second = 7
     service, began = discord.service(per_second=7), monotonic()
     channels = [int(c["id"]) for c in discord.community.channels.values() if c["type"] == 0]
-    await asyncio.gather(*(service.post(discord.token, id, "Hello") for id in channels[:14]))
+    await asyncio.gather(
+        *(service.post_message(discord.token, id, "Hello") for id in channels[:14])
+    )
     assert monotonic() - began >= 1
 
 
@@ -444,14 +446,14 @@ async def test_the_survey_estimates_from_few_requests() -> None:
 async def test_the_bot_writes_once_and_mentions_nobody(discord: FakeDiscord) -> None:
     service, it, token = discord.service(), discord.community, discord.token
     discord.faults = iter(["torn", None, None, "error"])
-    id = await service.post(token, it.id("general"), "@everyone We move!")
+    id = await service.post_message(token, it.id("general"), "@everyone We move!")
     await service.send_dm(token, it.id("bob"), "1234")
     assert discord.direct == [(it.id("bob"), "1234")]
     [(_, body)] = discord.posted
     assert (body["allowed_mentions"], id) == ({"parse": []}, int(it.history("general")[-1]["id"]))
     assert await failure(service.send_dm(token, it.id("hal"), "1234")) == "direct_refused"
     discord.grant(0)
-    assert await failure(service.post(token, it.id("rules"), "We move!")) == "post_refused"
+    assert await failure(service.post_message(token, it.id("rules"), "We move!")) == "post_refused"
 
 
 async def test_a_login_names_its_user_once(discord: FakeDiscord) -> None:
