@@ -46,14 +46,14 @@ class RemoteLog(ChannelHeadCache):
         """Return the records of single messages."""
         return await self._read(FetchRead(places), list[bytes]) if places else []
 
-    async def attached(
+    async def load_marks(
         self, channel_id: int, ids: Sequence[int], user_id: int, *, cold: bool = False
     ) -> dict[int, MessageMarks]:
         """Return the marks and pins of messages."""
         read = ExtrasRead(channel_id, ids, user_id, cold)
         return await self._read(read, dict[int, MessageMarks]) if ids else {}
 
-    async def marked(
+    async def mark_users(
         self, channel_id: int, id: int, name: bytes, after: int, limit: int
     ) -> list[int]:
         """Return users who set a mark."""
