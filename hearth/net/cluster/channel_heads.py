@@ -51,7 +51,7 @@ class ChannelHeadCache:
         """Return the time and the message of each pin, newest first."""
         return [*self._pins.get(channel_id, ())]
 
-    def pinned(self, channel_id: int, id: int) -> bool:
+    def is_pinned(self, channel_id: int, id: int) -> bool:
         """Return whether a message is pinned."""
         return any(each == id for _, each in self._pins.get(channel_id, ()))
 

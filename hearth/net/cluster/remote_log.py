@@ -59,9 +59,9 @@ class RemoteLog(ChannelHeadCache):
         """Return users who set a mark."""
         return await self._read(MarksRead(channel_id, id, name, after, limit), list[int])
 
-    async def count_after(self, channel_id: int, after: int, most: int) -> int:
+    async def count_after(self, channel_id: int, after: int, limit: int) -> int:
         """Return the number of messages above an ID."""
-        return await self._read(CountRead(channel_id, after, most), int)
+        return await self._read(CountRead(channel_id, after, limit), int)
 
     async def _read(self, read: LogRead, result: type[T]) -> T:
         return msgspec.msgpack.decode(

@@ -73,7 +73,7 @@ class ConfirmedLog:
         with self._reading() as read:
             return [*islice(read.records(read.keys(MESSAGES, channel_id, after)), limit)][::-1]
 
-    def pinned(self, channel_id: int, id: int) -> bool:
+    def is_pinned(self, channel_id: int, id: int) -> bool:
         with self._reading() as read:
             return read.value(PINS, message_key.pack(channel_id, id)) is not None
 
