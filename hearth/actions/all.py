@@ -1,4 +1,4 @@
-"""Imports every file with operations, so that `core.operations.OPERATIONS` is complete."""
+"""Imports every module that declares operations, so that `OPERATIONS` is complete."""
 
 from importlib import import_module
 from pkgutil import walk_packages

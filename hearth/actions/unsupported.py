@@ -1,8 +1,8 @@
-"""Discord's operations that Hearth does not support, with their answers.
+"""Fixed responses for the Discord operations that Hearth does not support.
 
-Libraries read some lists before they need them, so lists are empty. Unknown IDs give a 404, and
-creating something is refused. These operations pass the dispatcher like all others, but no document
-lists them.
+List endpoints return empty lists, because libraries fetch some of them eagerly. Lookups return 404,
+and writes are rejected. These operations go through the dispatcher like any other, but the API
+reference omits them.
 """
 
 import hashlib
@@ -18,7 +18,7 @@ from hearth.core.operations import DEFAULT_RATE, UNSUPPORTED, Operation
 from hearth.runtime.scopes import BotScope, Scope, UserScope
 
 REJECTED: dict[str, ErrorSpec] = {}
-"""The error of each unsupported operation that has no empty answer."""
+"""The error that each rejected operation raises."""
 
 _TEXT_PARAMS = {"code", "instance_id", "interaction_token"}
 """Path parameters that are not IDs."""
@@ -64,7 +64,7 @@ def _declare_empty(value: object, scope: type[Scope], lines: str, needs: int = 0
 
 
 def _declare_rejected(error: ErrorSpec, scope: type[Scope], lines: str) -> None:
-    """Declare operations that are refused. Each line has name, method and path."""
+    """Declare operations that are rejected. Each line has name, method and path."""
 
     def reject(_: Scope) -> object:
         raise ApiError(error)
@@ -107,7 +107,7 @@ _declare_empty(
     """,
 )
 
-# Objects that do not exist: their IDs are unknown
+# Lookups, which always return 404
 
 _declare_rejected(
     errors.UNKNOWN_ENTITLEMENT,
@@ -152,7 +152,7 @@ _declare_rejected(
     "get_sku_subscription GET /skus/{sku_id}/subscriptions/{subscription_id}",
 )
 
-# Changes, which are refused
+# Writes, which are rejected
 
 _declare_rejected(
     FEATURE_DISABLED,

@@ -1,4 +1,4 @@
-"""Commits: the one form of every change, and how a commit changes a snapshot."""
+"""Commits: the unit of every state change, how it applies to a snapshot, and its encoding."""
 
 from collections.abc import Callable, Sequence
 from functools import cache
@@ -100,11 +100,9 @@ from hearth.core.wire_names import WIRE_NAMES, get_wire_name, wire_name
 
 @wire_name("Loaded")
 class AggregateLoaded(Struct, frozen=True, gc=False, array_like=True):
-    """The state in which an owner has read an aggregate.
+    """The state in which the leader loaded an aggregate. It precedes that aggregate's commits.
 
-    It precedes the aggregate's commits (decision 0126).
-
-    It travels alone in a commit of no aggregate, which workers of earlier versions ignore.
+    It is sent alone in a commit with aggregate ID 0, which older workers ignore.
     """
 
     key: int
@@ -238,11 +236,10 @@ def _is_thread(entity: Entity) -> bool:
 
 
 class Commit(Struct, gc=False):
-    """One change of one aggregate: the stored objects that it saves and deletes, and the events.
+    """One change to one aggregate: the saved and deleted entities, and the resulting events.
 
-    `version` numbers the commits of an aggregate without gaps, and `epoch` belongs to the owner.
-    The owner and every process that follows the aggregate apply a commit by the same
-    `World.receive`.
+    `version` numbers an aggregate's commits without gaps, and `epoch` identifies the leader. The
+    leader and all replicas apply a commit through `Runtime.receive`.
     """
 
     aggregate_id: int
@@ -252,9 +249,9 @@ class Commit(Struct, gc=False):
     delete: Sequence[Entity] = ()
     events: Sequence[Event] = ()
     is_presence: bool = False
-    """Whether the commit only shows people as online or offline. `__post_init__` sets it.
+    """Whether the commit only changes presences. Set by `__post_init__`.
 
-    If thousands of people log in, nearly all commits are of this kind.
+    During a login storm, nearly all commits are of this kind.
     """
     unknown_types: Sequence[str] = ()
     """Wire names of parts that only a newer version can decode. The receiver must reload."""
@@ -266,7 +263,7 @@ class Commit(Struct, gc=False):
 
     @property
     def loaded(self) -> AggregateLoaded | None:
-        """Return the content of a commit that only says that an aggregate was loaded."""
+        """The payload, if this commit only announces that an aggregate was loaded."""
         return self.save[0] if self.save and isinstance(self.save[0], AggregateLoaded) else None
 
     @property
@@ -307,9 +304,10 @@ _CHANGED_IN_PLACE = {"members", "users", "presences", "recipients"}
 def with_capped_bots(
     before: Snapshot | None, save: Sequence[Entity], delete: Sequence[Entity]
 ) -> Sequence[Entity]:
-    """Return `save`, and the integrations of capped bots whose sponsors change or leave.
+    """Extend `save` with the integrations of capped bots whose sponsors change or leave.
 
-    These bots may see other channels afterwards. A saved integration makes every process look.
+    These bots may gain or lose channels. Saving the integration makes every process recompute their
+    visibility.
     """
     if before is None or before.guild is None or not before.guild.bots_capped:
         return save
@@ -335,7 +333,7 @@ def with_left_threads(
 
 
 def _apply_presence(snapshot: Snapshot, presence: Presence) -> None:
-    # Equal IDs share one object, which saves 48 bytes for each person online.
+    # Equal IDs share one object, which saves 48 bytes for each user online.
     member = snapshot.members.get(presence.user_id)
     snapshot.presences[(member or presence).user_id] = intern_presence(presence)
 
@@ -405,7 +403,7 @@ _decode = msgspec.msgpack.Decoder().decode
 
 
 def encode_commit(commit: Commit) -> bytes:
-    """Return a commit as bytes, for a bus that crosses processes."""
+    """Encode a commit for other processes."""
     save, delete = commit.save, commit.delete
     parts = [(get_wire_name(type(x)), _encode(x)) for x in (*save, *delete, *commit.events)]
     return _encode(
@@ -419,7 +417,7 @@ def _decoder(name: str) -> Callable[[bytes], Any]:
 
 
 def decode_commit(data: bytes) -> Commit:
-    """Return the commit that `encode_commit` turned into `data`."""
+    """Decode the output of `encode_commit`."""
     aggregate_id, epoch, version, saved, deleted, parts = _decode(data)
     events_start = saved + deleted
     return Commit(

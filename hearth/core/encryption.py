@@ -1,8 +1,7 @@
-"""Encrypts secrets with the key of the data directory, and creates tickets and keyed hashes.
+"""Authenticated encryption, tickets and keyed hashes, based on the data directory's key.
 
-The key is 32 random bytes. The cipher is a keystream of HMAC-SHA256 in counter mode with a random
-nonce, followed by a tag over everything (encrypt, then authenticate). Each use has a key of its
-own.
+The key is 32 random bytes. The cipher is HMAC-SHA256 in counter mode with a random nonce, followed
+by a tag over everything (encrypt-then-MAC). Each purpose gets its own derived key.
 """
 
 import base64
@@ -19,7 +18,7 @@ def _derive_key(key: bytes, purpose: str) -> bytes:
 
 
 def keyed_hash(key: bytes, purpose: str, text: bytes) -> bytes:
-    """Return a hash of `text`. Without the key, nobody can test guesses against it."""
+    """Return an HMAC of `text`, so that guesses cannot be tested without the key."""
     return hmac.digest(_derive_key(key, purpose), text, hashlib.sha256)
 
 
@@ -32,19 +31,18 @@ def _keystream(key: bytes, nonce: bytes, length: int) -> bytes:
 
 
 def _xor(text: bytes, stream: bytes) -> bytes:
-    """Return the exclusive or of two byte strings of the same length."""
     return (int.from_bytes(text) ^ int.from_bytes(stream)).to_bytes(len(text))
 
 
 def seal(key: bytes, purpose: str, plaintext: bytes, nonce: bytes) -> bytes:
-    """Return `plaintext` encrypted. `nonce` must be random and new."""
+    """Encrypt `plaintext`. `nonce` must be random and never reused."""
     stream = _keystream(_derive_key(key, f"{purpose} stream"), nonce, len(plaintext))
     body = nonce + _xor(plaintext, stream)
     return body + keyed_hash(key, f"{purpose} tag", body)
 
 
 def unseal(key: bytes, purpose: str, sealed: bytes) -> bytes | None:
-    """Return the decrypted text, or None if the key or use differs, or the data was changed."""
+    """Return the plaintext, or None if the key or purpose is wrong or the data was modified."""
     body, tag = sealed[:-TAG_BYTES], sealed[-TAG_BYTES:]
     if len(sealed) < NONCE_BYTES + TAG_BYTES:
         return None

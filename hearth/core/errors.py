@@ -13,7 +13,7 @@ from hearth.core.rate_limits import RateLimitStatus
 
 
 class ErrorSpec(Struct, frozen=True, gc=False):
-    """One error. `code` and `text` are in the reply's body; `status` is the HTTP status."""
+    """One error. `code` and `text` are in the response's body; `status` is the HTTP status."""
 
     code: int
     status: int
@@ -24,10 +24,9 @@ class ErrorSpec(Struct, frozen=True, gc=False):
 
 
 class ApiError(Exception):
-    """Raised to refuse a call; the HTTP server turns it into a reply.
+    """Rejects a call. The HTTP server turns it into an error response.
 
-    `extra` has further keys of the reply's body, such as `retry_after` or `errors`. `headers` has
-    further HTTP headers.
+    `extra` adds keys to the response body, such as `retry_after` or `errors`.
     """
 
     def __init__(
@@ -47,11 +46,11 @@ class ApiError(Exception):
 
     @property
     def body(self) -> dict[str, Any]:
-        """The reply's body, before it is encoded as JSON."""
+        """The response's body, before it is encoded as JSON."""
         return {"message": self.error.text, "code": self.error.code, **self.extra}
 
 
-# HTTP errors without a code of Discord's
+# HTTP errors without a Discord code
 UNAUTHORIZED = ErrorSpec(
     0, 401, "401: Unauthorized", "Log in again, and send a valid token in the Authorization header."
 )
@@ -224,7 +223,7 @@ REGISTRATION_CLOSED = ErrorSpec(
     "who can register.",
 )
 
-# 30xxx: maximum numbers
+# 30xxx: limits reached
 MAX_GUILDS = ErrorSpec(
     30001,
     400,
@@ -312,7 +311,7 @@ MAX_OVERWRITES = ErrorSpec(
     "Delete an overwrite of the channel, or use roles instead of members.",
 )
 
-# 40xxx: general refusals
+# 40xxx: general errors
 BODY_TOO_LARGE = ErrorSpec(
     40005,
     413,
@@ -775,7 +774,7 @@ def invalid_form(*problems: tuple[tuple[str | int, ...], str, str]) -> ApiError:
 
 
 def missing_permissions(missing: int, error: ErrorSpec = MISSING_PERMISSIONS) -> ApiError:
-    """Return the refusal of a caller who lacks the permissions `missing`."""
+    """Return the error for a caller who lacks the permission bits in `missing`."""
     exc = ApiError(error)
     exc.missing_permissions = missing
     return exc
@@ -799,10 +798,10 @@ def rate_limited(
 
 
 def form_errors(*problems: tuple[tuple[str | int, ...], str, str]) -> dict[str, Any]:
-    """Return the `errors` of a reply: a tree of keys and indices, with problems under `_errors`.
+    """Return the `errors` of a response: a tree of keys and indices, with problems under `_errors`.
 
-    Problems are (path, code, message). Several problems of one path are in one list. A problem of
-    a whole list or object hides the problems inside it.
+    Problems are (path, code, message). Several problems of one path are in one list. A problem of a
+    whole list or object hides the problems inside it.
     """
     tree: dict[str, Any] = {}
     for path, code, message in problems:
@@ -819,5 +818,5 @@ def form_errors(*problems: tuple[tuple[str | int, ...], str, str]) -> dict[str, 
 
 
 def _truncate(text: str) -> str:
-    """Return a text without its middle if it is very long, as when it quotes the request."""
+    """Cut the middle out of a very long string, such as one that quotes the request."""
     return text if len(text) <= 1000 else f"{text[:100]}…{text[-300:]}"

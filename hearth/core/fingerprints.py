@@ -1,6 +1,4 @@
-"""Fingerprints of snapshots: two processes compare an aggregate without sending it (decision
-0126).
-"""
+"""Snapshot fingerprints, which let two processes compare an aggregate without sending it."""
 
 from collections.abc import Iterator, Mapping
 from functools import cache
@@ -16,10 +14,10 @@ STORED_TABLES = (
     *("channels", "roles", "members", "recipients", "integrations", "automod_rules"),
     *("emojis", "stickers", "sounds", "scheduled_events", "webhooks"),
 )
-"""The tables of a snapshot that the owner had stored before it told anybody, without threads."""
+"""The snapshot tables that are stored before they are published, apart from threads."""
 
 _ALGORITHM_VERSION = 1
-"""Raise this number if `fingerprint` gives another result for the same fields."""
+"""Increment this if `fingerprint` changes its output for the same fields."""
 
 _encode = msgspec.msgpack.Encoder().encode
 

@@ -22,11 +22,11 @@ def created_ms(snowflake: int) -> int:
 
 
 class SnowflakeGenerator:
-    """Creates ascending IDs from 42 bits of time, 10 of `node` and 12 of a sequence.
+    """Generates ascending IDs from a 42-bit timestamp, a 10-bit `node` and a 12-bit sequence.
 
-    The first ID is greater than `last`, the greatest stored ID. If the clock stops or steps back,
-    or after 4,096 IDs in a millisecond, the time of the last ID continues. An ID can therefore be
-    ahead of the clock.
+    The first ID is greater than `last`, the greatest stored ID. If the clock stalls or goes back,
+    or after 4,096 IDs in a millisecond, the timestamp continues from the last ID. IDs can therefore
+    run ahead of the clock.
     """
 
     __slots__ = ("_last", "_node")

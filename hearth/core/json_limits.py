@@ -1,4 +1,4 @@
-"""Refuses JSON that would take too much CPU or memory to decode.
+"""Rejects JSON that would take too much CPU or memory to decode.
 
 A limit on bytes is not enough: `{},` is three bytes, and twenty times that once decoded. Large
 bodies are needed only for a few long base64 strings, which are cheap.

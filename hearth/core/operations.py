@@ -1,4 +1,4 @@
-"""Operations: functions that clients can call, with what their decorator declares."""
+"""The `@operation` decorator, the operation registry, and the types of callers and results."""
 
 import hashlib
 import inspect
@@ -17,11 +17,11 @@ MAX_BODY_BYTES = 1 << 20
 
 
 ANY_SCOPE = "*"
-"""As `oauth` of an operation: every valid Bearer token is enough."""
+"""An `oauth` value that accepts any valid Bearer token."""
 
 
 class BearerGrant(Struct, frozen=True, gc=False):
-    """An OAuth2 access token, with which an application acts for a person."""
+    """An OAuth2 access token, with which an application acts for a user."""
 
     application_id: int
     scopes: tuple[str, ...]
@@ -29,12 +29,12 @@ class BearerGrant(Struct, frozen=True, gc=False):
 
 
 class Principal(Struct, frozen=True, gc=False, kw_only=True):
-    """The caller: a person, a bot, the operator, the server itself, or somebody unknown.
+    """The identity of a caller.
 
-    `kind` is user, bot, webhook, operator, system or anonymous. `token` is the hash of the token.
-    `mfa` tells whether the account has a second factor, and `content` whether a bot may read the
-    contents of messages in guilds. With `bearer`, an application calls for the person, and has no
-    `token`.
+    `kind` is user, bot, webhook, operator, system or anonymous. `token` is the token's hash. `mfa`
+    is whether the account has two-factor authentication, and `content` whether a bot may read
+    message content in guilds. With `bearer`, an application acts on the user's behalf and `token`
+    is empty.
     """
 
     kind: str
@@ -69,7 +69,7 @@ class RawBody(Struct):
 
 
 class FileDownload(Struct, gc=False, kw_only=True):
-    """A reply that is a file: `path` on this machine, and the `name` for the download."""
+    """A file download: its local `path`, and the `name` offered to the client."""
 
     path: str
     name: str
@@ -80,7 +80,7 @@ class FileDownload(Struct, gc=False, kw_only=True):
 
 
 class PngImage(Struct, gc=False):
-    """A reply that is a small image, which other sites may show."""
+    """A small image response that other sites may embed."""
 
     data: bytes
 
@@ -89,7 +89,7 @@ class Operation(Struct, frozen=True, kw_only=True):
     """One declared operation. All routes and documents are derived from it.
 
     `parameters` are those of the path: int for IDs, str for others. `body` and `query` are the
-    Structs of the request; a body may also be a list. `returns` is the type of the reply; None
+    Structs of the request; a body may also be a list. `returns` is the type of the response; None
     gives the status 204, and str plain text. `op` is the opcode of a gateway command. An operation
     without `method` has no route.
     """
@@ -121,7 +121,7 @@ class Operation(Struct, frozen=True, kw_only=True):
 
     @property
     def response_type(self) -> Any:
-        """The type of a reply with content."""
+        """The return type without None."""
         kinds = [kind for kind in get_args(self.returns) if kind is not NoneType]
         return kinds[0] if NoneType in get_args(self.returns) else self.returns
 
@@ -156,18 +156,18 @@ def operation(
 ) -> Callable[[Handler], Handler]:
     """Declare the function below as an operation.
 
-    `name` is the wire name: the operation ID, the RPC method and the default rate limit bucket.
-    It is required without a `path`. Otherwise it defaults to the function's name, which is
-    Discord's operation ID if Discord has the route.
+    `name` is the wire name: the operation ID, the RPC method and the default rate limit bucket. It
+    is required without a `path`. Otherwise it defaults to the function's name, which is Discord's
+    operation ID if Discord has the route.
 
     The type of the first parameter is the scope. `body` and `query` are the request's Structs, and
     the other parameters come from the path. `needs` are permissions. With `commits`, the dispatcher
     holds the lock of the aggregate. Operations with the same `bucket` share a rate limit. `files`
-    is the permission for files in the body; without it, files are refused. With `creates`, a result
-    that is `Created` has the status 201. `oauth` is the OAuth2 scope that a Bearer token needs;
-    without it, Bearer tokens are refused. With `quiet`, replies have the headers of the rate limit
-    only once it is reached: libraries expect no limit there. `text_type` is the content type of a
-    reply that is a str.
+    is the permission for files in the body; without it, files are rejected. With `creates`, a
+    result that is `Created` has the status 201. `oauth` is the OAuth2 scope that a Bearer token
+    needs; without it, Bearer tokens are rejected. With `quiet`, responses have the headers of the
+    rate limit only once it is reached: libraries expect no limit there. `text_type` is the content
+    type of a response that is a str.
 
     With `anywhere`, any worker may run the operation on its copy of the aggregate. Such an
     operation changes nothing. It reads only the snapshot, users, SQL, and the methods of the log

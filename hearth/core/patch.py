@@ -1,4 +1,4 @@
-"""Partial changes of stored objects, and their form in the audit log."""
+"""Field-level diffs for the audit log."""
 
 from collections.abc import Sequence
 from typing import Any
@@ -15,7 +15,6 @@ class FieldChange(Struct, frozen=True, gc=False):
 
     @property
     def is_changed(self) -> bool:
-        """Whether the value changed."""
         return self.old != self.new
 
     def to_json(self) -> dict[str, Any]:

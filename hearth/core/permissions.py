@@ -1,4 +1,4 @@
-"""Permissions: their names, the algorithm that resolves them, and the hierarchy of roles.
+"""Permission bits, permission resolution and the role hierarchy.
 
 Source: Discord reference, "Permissions" (bitwise flags, hierarchy, overwrites, implicit
 permissions, inherited permissions, timed-out members) and "Threads". Bits are plain ints, because
@@ -95,7 +95,7 @@ MFA_PERMISSIONS: Final = (
     | P.MANAGE_GUILD_EXPRESSIONS
     | P.MANAGE_THREADS
 )
-"""Permissions that need a second factor if the guild demands one from moderators."""
+"""Permissions that require two-factor authentication if the guild enforces it."""
 
 GUILD_ONLY: Final = (
     P.KICK_MEMBERS
@@ -151,8 +151,7 @@ MESSAGE_PERMISSIONS: Final = (
 )
 """Permissions that have no effect without access to a channel's messages."""
 
-# Module constants, because `resolve_permissions` is a hot path and globals are faster than
-# attributes.
+# `resolve_permissions` is a hot path, and globals are faster than attributes.
 _ADMINISTRATOR: Final = P.ADMINISTRATOR
 _VIEW: Final = P.VIEW_CHANNEL
 _SEND: Final = P.SEND_MESSAGES
@@ -224,29 +223,24 @@ DM_PERMISSIONS: Final = (
     | P.USE_EXTERNAL_APPS
     | P.PIN_MESSAGES
 )
-"""Permissions of both people in a DM."""
+"""Permissions of both users in a DM."""
 
 GROUP_DM_PERMISSIONS: Final = DM_PERMISSIONS | P.MENTION_EVERYONE
-"""Permissions of all people in a group DM."""
+"""Permissions of all users in a group DM."""
 
 GROUP_DM_OWNER_PERMISSIONS: Final = GROUP_DM_PERMISSIONS | P.KICK_MEMBERS
 """Permissions of the owner of a group DM, who can remove others."""
 
 
 def permission_names(bits: int) -> list[str]:
-    """The names of the permissions in `bits`, lowest bit first; bits without a name are left out.
-
-    >>> names(P.SEND_MESSAGES | P.VIEW_CHANNEL)
-    ['VIEW_CHANNEL', 'SEND_MESSAGES']
-    """
+    """Return the names of the permissions in `bits`, lowest bit first. Skip unnamed bits."""
     return [name for name, bit in PERMISSION_BITS.items() if bits & bit]
 
 
 def parse_permission(name: str) -> int:
-    """Return the permission with this name.
+    """Return the permission with this name, or raise ValueError.
 
-    Upper and lower case are equal, and so are spaces, hyphens and underscores. Raises ValueError
-    for an unknown name.
+    Matching is case-insensitive, and treats spaces, hyphens and underscores alike.
     """
     bit = PERMISSION_BITS.get(name.strip().upper().replace(" ", "_").replace("-", "_"))
     if bit is None:
@@ -458,7 +452,7 @@ def resolve_permissions(
                 PermissionStep(PermissionRule.TIMEOUT, user_id, 0, ALL_PERMISSIONS & ~_TIMED_OUT)
             )
     if member.holds:
-        # A new nickname is the way out of a hold by automod.
+        # Changing the nickname is how a member lifts an automod hold.
         retained = _TIMED_OUT | (P.CHANGE_NICKNAME if member.holds == Hold.AUTOMOD else 0)
         bits &= retained
         if trace is not None:
@@ -477,7 +471,7 @@ def is_read_only(snapshot: Snapshot, member: Member, wall_ms: int) -> bool:
 
 
 def read_only_reason(member: Member) -> str:
-    """Return the `reason` that refusals give to a read-only member."""
+    """Return the `reason` that errors give to a read-only member."""
     if member.holds & Hold.RULES:
         return "rules pending"
     if member.holds & Hold.QUEUE:
@@ -514,7 +508,7 @@ def has_permission(
 
 
 def _dm_permissions(snapshot: Snapshot, user_id: int, channel: Channel | None) -> int:
-    """Return the permissions of a recipient of a private channel; others have none."""
+    """Return the permissions of a recipient of a DM; others have none."""
     if user_id not in snapshot.recipients:
         return 0
     if channel is None or channel.type != _GROUP:

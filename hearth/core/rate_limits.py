@@ -13,7 +13,7 @@ class Rate(Struct, frozen=True, gc=False):
 
 
 class RateLimitStatus(Struct, frozen=True, gc=False):
-    """The state of a rate limit, as its caller is told. Times are in seconds."""
+    """The state of a rate limit, as reported to the caller. Times are in seconds."""
 
     bucket: str
     limit: int
@@ -43,7 +43,7 @@ class RateLimitBucket:
 
 
 class Quota(CounterTable):
-    """The use of each user, or of another key, within a time from the first use."""
+    """Usage per user or other key, in a window that starts with the first use."""
 
     WINDOW_S = 3600.0
 

@@ -1,12 +1,12 @@
-"""IDs and times in JSON, and the decoder of requests.
+"""Request decoding, and the JSON formats of IDs and timestamps.
 
-A request is a Struct. `decode` reads it from JSON, and `decode_query` from a query, a urlencoded
-form or the fields of a multipart body. Values are read as Discord reads them: numbers and booleans
-can be strings, strings can be numbers, unknown keys are ignored, the last of several equal keys
-counts, and the length of a text is its number of code points.
+A request is a Struct. `decode` reads it from JSON, and `decode_query` from a query string, a
+urlencoded form or multipart fields. Decoding is as lenient as Discord's: numbers and booleans can
+be strings, strings can be numbers, unknown keys are ignored, the last duplicate key wins, and
+lengths count code points.
 
-An invalid request is refused with 50035, which names every invalid field by path, code and message.
-If the body is no JSON, the code is 50109 (Discord reference, "Error messages").
+An invalid request is rejected with 50035, which lists each invalid field's path, code and message.
+Malformed JSON gets 50109 (Discord reference, "Error messages").
 """
 
 from collections.abc import Iterable, Iterator, Mapping
@@ -40,16 +40,16 @@ Snowflake = Annotated[int, Meta(ge=0, le=MAX_ID, extra={"form": "snowflake"})]
 """An ID in a request."""
 
 Bits = Annotated[int, Meta(ge=0, le=MAX_ID)]
-"""Permissions or flags in a request. Replies have permissions as a decimal string."""
+"""Permissions or flags in a request. Responses have permissions as a decimal string."""
 
 Nonce = (
     Annotated[str, Meta(max_length=25, extra={"form": "nonce"})]
     | Annotated[int, Meta(ge=-(1 << 63), le=(1 << 63) - 1)]
 )
-"""The value by which a client recognises its own message."""
+"""The value by which a client recognizes its own message."""
 
 MAX_PROBLEMS = 100
-"""Maximum problems in a reply, so that replies are not much larger than requests."""
+"""Maximum problems in a response, so that responses are not much larger than requests."""
 
 _LARGE_BYTES = 1 << 17
 """Size above which a body is decoded without its type first, so an invalid one is read once."""
@@ -66,11 +66,11 @@ class Form(Struct, kw_only=True):
     """A request with rules that its types cannot express, such as fields that need each other."""
 
     def problems(self) -> Iterable[FormProblem]:
-        """Return what is wrong although each field has the right type."""
+        """Return validation problems that the field types cannot catch."""
         return ()
 
 
-# Replies
+# Responses
 
 encode = msgspec.json.Encoder().encode
 """Return an object as JSON."""
@@ -153,7 +153,7 @@ def _list_fields(form: type[Struct]) -> frozenset[str]:
 
 
 def decode_query(form: type[F], fields: Mapping[str, str]) -> F:
-    """Return a request of type `form` from texts by name. Repeated names form a list."""
+    """Decode string fields into a `form`. Repeated names become a list."""
     lists = _list_fields(cast("type[Struct]", form))
     values: dict[str, Any] = {}
     for name, text in fields.items():
@@ -186,7 +186,7 @@ def _convert(form: type[F], value: Any, *, repair: bool = True) -> F:
         return msgspec.convert(value, form, strict=False)
     except msgspec.ValidationError as error:
         found = list(islice(FormValidator(error_path(error)).problems(form, value), MAX_VISITS))
-        # The search finds the same problems as msgspec. If it ever finds none, refuse anyway.
+        # The search finds the same problems as msgspec. If it ever finds none, reject anyway.
         found = found or [((), "MODEL_TYPE_CONVERT", excerpt(str(error)))]
     except RecursionError as error:
         raise ApiError(INVALID_JSON) from error
@@ -245,9 +245,9 @@ def _clean_names(value: object, path: tuple[str | int, ...]) -> Iterator[FormPro
 
 @lru_cache
 def _display_name_fields(form: type[Struct]) -> tuple[tuple[str, str, tuple[int, int] | None], ...]:
-    """Return the fields of a request that are display names, or hold Structs with some.
+    """Return the fields that are display names, or Structs that contain one.
 
-    Each is given by attribute, name on the wire, and limits of its length; None for Structs.
+    Each item is (attribute, wire name, length limits). The limits are None for Structs.
     """
     found: list[tuple[str, str, tuple[int, int] | None]] = []
     for field in msgspec.structs.fields(form):

@@ -26,7 +26,7 @@ class ServiceHealth:
         self._reported_at = -math.inf
 
     def connect(self, report: AlertReporter) -> None:
-        """Send the alerts to `report`, beginning with the present state if it is known."""
+        """Send the alerts to `report`, beginning with the current state if it is known."""
         self._report = report
         if math.isfinite(self._reported_at):
             report(self._problem)
@@ -37,7 +37,6 @@ class ServiceHealth:
         self._update(None, now)
 
     def record_failure(self, kind: FailureKind, problem: AlertText, now: float) -> None:
-        """Record a failure."""
         if kind is FailureKind.ITEM:
             return
         self._failing_since = min(self._failing_since, now)

@@ -1,4 +1,4 @@
-"""Parameters that Hearth does not support yet. They are refused by name, not ignored.
+"""Parameters that Hearth does not support yet. They are rejected by name, not ignored.
 
 `tests/conformance/deferred.json` has the same table; a test compares them.
 """
@@ -12,10 +12,10 @@ from hearth.core.errors import FEATURE_DISABLED, ApiError, ErrorSpec, form_error
 
 
 class UnsupportedParam(Struct, frozen=True, gc=False):
-    """One unsupported `parameter` of an `operation`. `why` is the reason, `issue` the planned
-    issue.
+    """An unsupported `parameter` of an `operation`, and the reason `why`.
 
-    If `values` or `bits` are given, only these are unsupported. A dot leads into an object.
+    If `values` or `bits` are set, only those are unsupported. A dotted name refers to a nested
+    field. `issue` is the work that would add support.
     """
 
     operation: str

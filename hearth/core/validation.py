@@ -1,7 +1,7 @@
-"""Explains in Discord's terms why a request does not have its type.
+"""Reports a request's type errors in Discord's format.
 
-msgspec stops at the first error, and has its own wording. The search here runs only after such an
-error. It runs on the event loop, so it visits a bounded number of values.
+msgspec stops at the first error and uses its own wording, so this validator runs after msgspec
+fails. It runs on the event loop, so it visits a bounded number of values.
 """
 
 import re
@@ -58,12 +58,12 @@ def error_path(error: msgspec.ValidationError) -> FieldPath:
 
 
 def clean_name(name: str) -> str:
-    """Return a display name as it is stored. A huge one stays as it is, and so too long."""
+    """Normalize a display name. A huge one is left alone, and fails the length check."""
     return name if len(name) > _MAX_UNCLEANED_NAME else display_names.clean_name(name)
 
 
 class FormValidator:
-    """One search through a request. It always reaches the value at `known_error`."""
+    """One validation pass over a request. It always reaches the value at `known_error`."""
 
     def __init__(self, known_error: FieldPath = ()) -> None:
         self._known_error = known_error
@@ -187,7 +187,7 @@ def _check_length(meta: Meta, value: Any, path: FieldPath) -> Iterator[FormProbl
 
 
 def _describe_mismatch(options: TypeOptions, kinds: list[Any], value: Any) -> tuple[str, str]:
-    """Return the code and the message for a `value` that has none of the types."""
+    """Return the code and message for a `value` that matches none of the types."""
     value_type: Any = int if type(value) is float else cast("Any", type(value))
     if value_type in kinds:
         index = kinds.index(value_type)

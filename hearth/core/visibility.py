@@ -1,7 +1,7 @@
-"""The channels that people see, and those that a change gives or takes.
+"""Channel visibility as bit sets, and the channels that a change reveals or hides.
 
-Sets of channels are ints: bit i stands for channel i of the views. The result equals VIEW_CHANNEL
-of `permissions.resolve`, but is much faster for many channels. Threads have no bits: see
+Bit i stands for channel i of the `VisibilityIndex`. The result matches VIEW_CHANNEL in
+`resolve_permissions`, but is much faster for many channels. Threads have no bits: see
 `core/threads/access.py`.
 """
 
@@ -26,12 +26,12 @@ class PermissionTable(Struct, frozen=True):
 
 
 class VisibilityIndex(Struct, frozen=True):
-    """Tables computed in advance from the channels and roles of a guild. They never change.
+    """Immutable tables precomputed from a guild's channels and roles.
 
-    `channel_ids` are ascending, so a new channel keeps the bits of older ones. `voice` are the
-    voice and stage channels, whose messages need CONNECT as well. `special_users` are users whose
-    view depends on more than their roles. `sponsors` has for each capped bot the member who added
-    it, if there is one.
+    `channel_ids` is sorted, so a new channel does not shift existing bits. `voice` holds the voice
+    and stage channels, whose messages also need CONNECT. `special_users` are those whose visibility
+    depends on more than their roles. `sponsors` maps each capped bot to the member who added it, if
+    any.
     """
 
     channel_ids: tuple[int, ...]
@@ -63,10 +63,9 @@ class VisibilityIndex(Struct, frozen=True):
 
 
 def build_visibility(snapshot: Snapshot) -> VisibilityIndex:
-    """Compute the views of a snapshot, after each change of its guild, channels or roles.
+    """Build the index. Call this after each change to the guild, its channels or its roles.
 
-    For 200 channels with five overwrites each this takes less than a millisecond, so everything is
-    computed again.
+    A full rebuild takes under a millisecond for 200 channels with five overwrites each.
     """
     channels = snapshot.channels
     channel_ids = tuple(sorted(channels))
@@ -100,7 +99,7 @@ def build_visibility(snapshot: Snapshot) -> VisibilityIndex:
 def _build_table(
     snapshot: Snapshot, channel_ids: tuple[int, ...], permission: int, mask: int
 ) -> PermissionTable:
-    """Build the table of one permission; it is right for the channels whose bits are `mask`."""
+    """Build one permission's table. It is valid only for the channels in `mask`."""
     channels = snapshot.channels
     guild_id = snapshot.required_guild.id
     all_channels = (1 << len(channel_ids)) - 1
@@ -172,9 +171,9 @@ def _granted_channels(
 def visible_channels(
     visibility: VisibilityIndex, roles: frozenset[int] | tuple[int, ...], user_id: int
 ) -> int:
-    """Return the channels that a user with these roles sees.
+    """Return the channels that a user with these roles can see.
 
-    The answer equals VIEW_CHANNEL of `resolve` in every channel. Timeouts hide no channels.
+    This matches VIEW_CHANNEL in `resolve_permissions`. Timeouts hide no channels.
     """
     visible = _uncapped_channels(visibility, roles, user_id)
     if user_id not in visibility.sponsors:
@@ -198,9 +197,9 @@ def _uncapped_channels(
 def message_access(
     visibility: VisibilityIndex, roles: frozenset[int] | tuple[int, ...], user_id: int, visible: int
 ) -> int:
-    """Return those of the channels `visible` by a user whose messages the user has access to.
+    """Return the subset of `visible` whose messages the user can access.
 
-    Equal to `permissions.has_message_access` in every channel.
+    This matches `permissions.has_message_access`.
     """
     if (sponsor := visibility.sponsors.get(user_id)) is not None:
         visible = message_access(visibility, sponsor.roles, sponsor.user_id, visible)

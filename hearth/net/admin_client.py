@@ -1,7 +1,4 @@
-"""Sends calls of `hearth admin` to the running server (`admin_server.py`).
-
-Imports little, to be quick.
-"""
+"""The admin socket client. It imports little, so that `hearth admin` starts quickly."""
 
 import json
 import socket

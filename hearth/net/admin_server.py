@@ -1,7 +1,7 @@
-"""Accepts calls of `hearth admin` on a Unix socket in the data directory.
+"""The admin socket: serves `hearth admin` on a Unix socket in the data directory.
 
-Each call is one line of JSON, `{"operation", "params", "body"}`. The answer is `{"value"}` or
-`{"error"}`, in the form of the API. Only the user of the server and root can open the socket (mode
+A request is one line of JSON, `{"operation", "params", "body"}`. The response is `{"value"}` or
+`{"error"}`, in the API's format. Only the server's Unix user and root can open the socket (mode
 0600), and they act as the operator.
 """
 
@@ -30,11 +30,11 @@ logger = logging.getLogger(__name__)
 MAX_REQUEST_BYTES = 1024 * 1024
 
 _PEER_CREDENTIALS = struct.Struct("3i")
-"""The process at the other end of a Unix socket: pid, uid and gid. See SO_PEERCRED in unix(7)."""
+"""The peer's pid, uid and gid. See SO_PEERCRED in unix(7)."""
 
 
 AdminHandler = Callable[[bytes, int], Awaitable[bytes]]
-"""Returns the answer to a call of a user of the system."""
+"""Takes a request and the caller's Unix user ID, and returns the response."""
 
 
 class AdminRequest(Struct):
@@ -46,7 +46,7 @@ class AdminRequest(Struct):
 
 
 async def handle_admin_request(runtime: Runtime, raw: bytes, uid: int) -> bytes:
-    """Return the answer to a call of the system's user `uid`, as one line of JSON."""
+    """Run a request from the Unix user `uid`, and return one line of JSON."""
     try:
         request = decode(AdminRequest, raw)
         operation = OPERATIONS.get(request.operation)
@@ -58,14 +58,14 @@ async def handle_admin_request(runtime: Runtime, raw: bytes, uid: int) -> bytes:
         body = None
         if operation.body is not None:
             body = decode(operation.body, msgspec.json.encode(request.body or {}))
-        # The last value counts, so that no caller can name another user.
+        # `uid` comes last, so that callers cannot spoof it.
         params = {**request.params, "uid": uid}
         result = await dispatch(runtime, operation, OPERATOR, params, body)
         return msgspec.json.encode({"value": result.value})
     except ApiError as exc:
         body = exc.body
         for error in (exc, exc.__cause__):
-            if isinstance(error, StorageFullError):  # It names the disk, which is not for clients.
+            if isinstance(error, StorageFullError):  # Only the operator may see the disk's name.
                 body["message"] = str(error)
         return msgspec.json.encode({"error": body})
     except Exception:
@@ -74,7 +74,7 @@ async def handle_admin_request(runtime: Runtime, raw: bytes, uid: int) -> bytes:
 
 
 class AdminCallRunner:
-    """Runs the operator's calls, so that long ones can be ended before the stores close."""
+    """Tracks admin calls, so that long ones can be canceled before the stores close."""
 
     def __init__(self, runtime: Runtime) -> None:
         self._runtime = runtime
@@ -100,7 +100,7 @@ class AdminCallRunner:
 
 
 class AdminServer:
-    """The socket, and the server behind it."""
+    """The server on the admin socket."""
 
     def __init__(self, handler: AdminHandler, path: Path) -> None:
         self._handler = handler
@@ -108,7 +108,7 @@ class AdminServer:
         self._server: asyncio.Server | None = None
 
     async def open(self) -> None:
-        """Listen. This process has locked the data directory, so an old socket there is unused."""
+        """Start listening. This process holds the data directory lock, so any socket is stale."""
         self._path.unlink(missing_ok=True)
         listener = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
         old_umask = os.umask(0o177)

@@ -21,26 +21,26 @@ logger = logging.getLogger(__name__)
 BACKLOG = 4096
 INHERITED = "inherited"
 _ACCEPTS_PER_STEP = 64
-"""Connections accepted in one step of the event loop, so that open ones get their turn."""
+"""Limits accepts per event loop iteration, so that open connections are not starved."""
 
 _MAX_HELLO_BYTES = 5 + (1 << 14)
 """Maximum size of the first record of a TLS handshake."""
 
 _HELLO_POLL_INTERVAL_S = 0.05
-"""Interval of the looks for the rest of that record."""
+"""Polling interval while waiting for the rest of that record."""
 
 _RESOURCE_ERRNOS = (errno.EMFILE, errno.ENFILE, errno.ENOBUFS, errno.ENOMEM)
 
 
 class NoInheritedSocketError(Exception):
-    """`listen` names `inherited_sockets`, but the process has inherited no socket."""
+    """`listen` contains "inherited", but the process has inherited no socket."""
 
 
 def inherited_sockets() -> list[socket.socket]:
-    """Return the listening sockets that this process inherited; see sd_listen_fds(3).
+    """Return the inherited listening sockets. See sd_listen_fds(3).
 
-    The parent, such as systemd, keeps them open during a restart, and connections wait in them.
-    discord.js and others would give up their session if a connection were refused.
+    A parent such as systemd keeps them open during a restart, so connections queue up. discord.js
+    and others would abandon their session on a refused connection.
     """
     if os.environ.get("LISTEN_PID") != str(os.getpid()):
         return []
@@ -51,9 +51,9 @@ def inherited_sockets() -> list[socket.socket]:
 def bind_sockets(
     addresses: Sequence[str], inherited: Sequence[socket.socket], *, share: bool = False
 ) -> list[socket.socket]:
-    """Return the sockets of all addresses. Raises NotInherited, or OSError with the address.
+    """Bind all addresses. Raise `NoInheritedSocketError`, or OSError with the address.
 
-    With `share`, further sockets can be bound to the same TCP ports.
+    `share` sets SO_REUSEPORT on TCP sockets.
     """
     if inherited and INHERITED not in addresses:
         return list(inherited)
@@ -175,7 +175,7 @@ def unlink_unix_sockets(opened: Iterable[socket.socket]) -> None:
 
 
 def socket_url(sock: socket.socket, *, tls: bool) -> str:
-    """Return the address of a listening socket."""
+    """Return a listening socket's URL."""
     name = sock.getsockname()
     if sock.family == socket.AF_UNIX:
         return f"unix:{os.fsdecode(name)}"
@@ -305,7 +305,7 @@ class Listener:
         return sock.recv(1, socket.MSG_PEEK)
 
     async def _context_for(self, sock: socket.socket) -> SSLContext:
-        """Return the context for a connection. An authority that tests this server has its own."""
+        """Return a connection's TLS context. ACME TLS-ALPN-01 challenges get their own."""
         assert self.certificate is not None
         challenges, default = self.certificate.challenges, self.certificate.context
         if challenges is None or not challenges.expects_handshake():
@@ -323,7 +323,7 @@ class Listener:
     async def _handshake(self, sock: socket.socket, key: str) -> None:
         try:
             if self._http.media is not None and is_media(await self._peek(sock)):
-                # Media is encrypted by itself.
+                # Media has its own encryption.
                 await self._loop.connect_accepted_socket(self._http.accept, sock)
                 return
             await self._loop.connect_accepted_socket(

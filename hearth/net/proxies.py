@@ -70,7 +70,7 @@ class TrustedProxies:
 
 
 def normalize_ip(peer: str | None) -> str:
-    """Return an address in its usual form: IPv4 not as IPv6, and without a zone."""
+    """Normalize an IP address: unwrap IPv4-mapped addresses, and drop the zone."""
     if not peer:
         return ""
     if ":" not in peer:

@@ -29,24 +29,24 @@ from hearth.runtime.voice import apply_voice_changes
 
 
 class CallConnect(Struct, kw_only=True):
-    """Opcode 13: the client of a person opened a private channel."""
+    """Opcode 13: the user opened a DM."""
 
     channel_id: Snowflake
 
 
 RING_TIMEOUT_S = 30.0
-"""How long people are called before ringing stops."""
+"""How long users are called before ringing stops."""
 
 
 class RingingUsers(Struct):
-    """People who are called, and the message of their call."""
+    """The users being rung, and the call's message."""
 
     message_id: int
     user_ids: list[int]
 
 
 def _require_dm(scope: ChannelScope) -> None:
-    """Refuse the call unless a person asks in a private channel."""
+    """Raise `ApiError` unless the channel is a DM and the caller is not a bot."""
     if scope.channel.type not in CALL_CHANNEL_TYPES:
         raise ApiError(WRONG_CHANNEL_TYPE)
     if scope.caller.kind != "user":
@@ -55,10 +55,9 @@ def _require_dm(scope: ChannelScope) -> None:
 
 @operation(name="request_call_state", rate=Rate(60, per=60), commits=True)
 async def request_call_state(scope: ChannelScope, body: UpdateVoiceState) -> None:
-    """Join the call of a private channel, or change your own flags there.
+    """Join a DM call, or update your own voice state in it (opcode 4 without a guild).
 
-    The first person starts the call. In a DM, the same rules hold as for messages. (Opcode 4
-    without a guild.)
+    The first user to join starts the call. You can only call users that you can message.
     """
     _require_dm(scope)
     before = scope.snapshot.voice_states.get(scope.caller.user_id)
@@ -70,7 +69,7 @@ async def request_call_state(scope: ChannelScope, body: UpdateVoiceState) -> Non
 
 
 async def _start_call(scope: ChannelScope) -> None:
-    """Write the message of a new call, and show the channel in everyone's list."""
+    """Post the call's system message, and reopen the DM for every recipient."""
     scope.runtime.require_log_space()
     closed = [recipient for recipient in scope.snapshot.recipients.values() if not recipient.open]
     if closed:
@@ -87,7 +86,7 @@ async def _start_call(scope: ChannelScope) -> None:
 
 @operation(name="request_call_connect", op=13, rate=Rate(60, per=60))
 async def request_call_connect(scope: ChannelScope, body: CallConnect) -> Any:
-    """Return the call of a private channel like CALL_CREATE, if there is one."""
+    """Return a DM's active call in the format of CALL_CREATE, if there is one."""
     _require_dm(scope)
     dm_call = scope.snapshot.calls.get(scope.channel.id)
     return None if dm_call is None else CallCreate(dm_call).data(scope.aggregate)
@@ -95,7 +94,7 @@ async def request_call_connect(scope: ChannelScope, body: CallConnect) -> Any:
 
 @operation("GET", "/channels/{channel_id}/call")
 async def get_call(scope: ChannelScope) -> Ringable:
-    """Return whether you may ring others in a private channel."""
+    """Return whether you may ring others in a DM."""
     _require_dm(scope)
     try:
         await require_dm_access(scope)
@@ -106,13 +105,13 @@ async def get_call(scope: ChannelScope) -> Ringable:
 
 @operation("PATCH", "/channels/{channel_id}/call")
 async def update_call(scope: ChannelScope, body: CallPatch) -> None:
-    """Ask for another voice region. Nothing changes: the server places calls by itself."""
+    """Request another voice region. This has no effect, because the server places calls."""
     _require_dm(scope)
 
 
 @operation("POST", "/channels/{channel_id}/call/ring", rate=Rate(10, per=10), commits=True)
 async def ring_call(scope: ChannelScope, body: Ring) -> None:
-    """Ring people who are not in the call yet, or everyone. Without a call, nothing happens."""
+    """Ring some or all recipients who have not joined. Does nothing without an active call."""
     _require_dm(scope)
     dm_call = scope.snapshot.calls.get(scope.channel.id)
     if dm_call is None:
@@ -132,7 +131,7 @@ async def ring_call(scope: ChannelScope, body: Ring) -> None:
 
 
 def end_ringing_later(runtime: Runtime, aggregate_id: int, ringing: RingingUsers) -> None:
-    """Stop ringing these people after `RING_TIMEOUT_S`."""
+    """Stop ringing these users after `RING_TIMEOUT_S`."""
     asyncio.get_running_loop().call_later(
         RING_TIMEOUT_S, _on_ring_timeout, runtime, aggregate_id, ringing
     )
@@ -140,7 +139,7 @@ def end_ringing_later(runtime: Runtime, aggregate_id: int, ringing: RingingUsers
 
 def _on_ring_timeout(runtime: Runtime, aggregate_id: int, ringing: RingingUsers) -> None:
     async def end() -> None:
-        with suppress(ApiError):  # A channel that is gone.
+        with suppress(ApiError):  # The channel may have been deleted.
             await dispatch(
                 runtime, OPERATIONS["end_ringing"], SYSTEM, {"home_id": aggregate_id}, ringing
             )
@@ -150,7 +149,7 @@ def _on_ring_timeout(runtime: Runtime, aggregate_id: int, ringing: RingingUsers)
 
 @operation(name="end_ringing", commits=True)
 async def end_ringing(scope: SystemAggregateScope, body: RingingUsers) -> None:
-    """Stop ringing people who did not answer in time."""
+    """Stop ringing users who did not pick up in time."""
     dm_call = scope.snapshot.calls.get(scope.aggregate.id)
     if dm_call is not None and dm_call.message_id == body.message_id:
         _set_ringing(scope, dm_call, {*dm_call.ringing} - {*body.user_ids})
@@ -158,7 +157,7 @@ async def end_ringing(scope: SystemAggregateScope, body: RingingUsers) -> None:
 
 @operation("POST", "/channels/{channel_id}/call/stop-ringing", commits=True)
 async def stop_ringing(scope: ChannelScope, body: Ring) -> None:
-    """Stop ringing the named people. Without recipients, you decline the call yourself."""
+    """Stop ringing the named users. Without recipients, you decline the call yourself."""
     _require_dm(scope)
     dm_call = scope.snapshot.calls.get(scope.channel.id)
     if dm_call is not None:
@@ -175,7 +174,7 @@ async def end_dm_call(runtime: Runtime, user_id: int, blocked_id: int) -> None:
 
 @operation(name="end_call", commits=True)
 async def end_call(scope: SystemAggregateScope) -> None:
-    """Disconnect everybody from the call of a private channel, which also stops its ringing."""
+    """Disconnect everyone from the call of a DM, which also stops its ringing."""
     if states := scope.snapshot.voice_states:
         apply_voice_changes(
             scope.runtime, scope.aggregate, [(state, None) for state in states.values()]

@@ -1,4 +1,4 @@
-"""Changes of voice states by the server itself: connecting, disconnecting and restarts."""
+"""Voice state changes that the server makes on connect, disconnect and restart."""
 
 import hmac
 
@@ -24,7 +24,7 @@ from hearth.runtime.voice import VoiceStateChange, apply_voice_changes, issue_vo
 
 
 class SystemAggregateScope(Scope):
-    """A call by the server itself, in the guild or private channel `home_id`."""
+    """A call by the server itself, in the guild or DM `home_id`."""
 
     __slots__ = ("snapshot",)
 
@@ -44,7 +44,7 @@ class SystemAggregateScope(Scope):
 
 
 def _current_state(scope: SystemAggregateScope) -> VoiceState | None:
-    """Return the voice state of `user_id`, unless its room has left the `node` that calls."""
+    """Return the voice state of `user_id`, unless its room has moved off the calling `node`."""
     state = scope.snapshot.voice_states.get(int(scope.params["user_id"]))
     return state if state and scope.params.get("node", state.node) == state.node else None
 
@@ -59,9 +59,10 @@ class VoiceToken(Struct, frozen=True):
 
 @operation(name="enter_voice", commits=True)
 async def enter_voice(scope: SystemAggregateScope, body: VoiceToken) -> int:
-    """Accept a voice token, and return the channel.
+    """Redeem a voice token, and return the channel ID.
 
-    A token is valid once, for a minute, and only while the user may stay in the channel.
+    A token is single-use, expires after a minute, and works only while the user may stay in the
+    channel.
     """
     state = scope.snapshot.voice_states.get(body.user_id)
     ticket = scope.aggregate.tickets.get(body.user_id)
@@ -117,7 +118,7 @@ async def move_to_afk(scope: SystemAggregateScope) -> None:
 
 @operation(name="set_streaming", commits=True)
 async def set_streaming(scope: SystemAggregateScope) -> None:
-    """Note whether `user_id` shares a screen by the connection `session_id`."""
+    """Record whether `user_id` is sharing a screen on the connection `session_id`."""
     state = _current_state(scope)
     on = bool(scope.params["on"])
     if state is None or state.session_id != scope.params["session_id"] or state.self_stream == on:
@@ -140,9 +141,9 @@ async def readmit_voice(scope: SystemAggregateScope) -> None:
 
 @operation(name="pass_voice", commits=True)
 async def pass_voice(scope: SystemAggregateScope) -> None:
-    """Give the call of `user_id` from a lost gateway `session` to its `successor`.
+    """Transfer the call of `user_id` from a lost gateway `session` to its `successor`.
 
-    The voice connection goes on if it still works. Otherwise, the bot connects with the new token.
+    A working voice connection is unaffected. Otherwise, the bot reconnects with the new token.
     """
     state = _current_state(scope)
     if state is None or state.session != scope.params["session"]:
@@ -168,7 +169,7 @@ class RestoreVoiceRequest(Struct):
 async def restore_voice(scope: SystemAggregateScope, body: RestoreVoiceRequest) -> None:
     """Restore voice states after a restart.
 
-    People whose gateway session still exists stay in voice, and are told where to connect. The
+    Users whose gateway session still exists stay in voice, and are told where to connect. The
     others leave.
     """
     runtime, aggregate, saved = scope.runtime, scope.aggregate, body.kept

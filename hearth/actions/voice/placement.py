@@ -1,4 +1,4 @@
-"""Rooms in a cluster: the owner hears the nodes that carry voice, and moves rooms between them."""
+"""Leader operations that track a cluster's voice nodes and move rooms between them."""
 
 from msgspec.structs import replace
 
@@ -36,7 +36,7 @@ def _require_registry(scope: Scope) -> VoiceNodeRegistry:
 
 @operation(name="hear_voice_node")
 async def hear_voice_node(scope: NodeScope, body: VoiceNode) -> bool:
-    """Note the heartbeat of a node with voice. Return whether another node can take its rooms."""
+    """Record a voice node's heartbeat. Return whether another node could host its rooms."""
     nodes = _require_registry(scope)
     nodes.record_heartbeat(body)
     return any(entry.id != body.id for entry in nodes.live_nodes())
@@ -44,7 +44,7 @@ async def hear_voice_node(scope: NodeScope, body: VoiceNode) -> bool:
 
 @operation(name="find_voice_node")
 async def find_voice_node(scope: NodeScope) -> VoiceNode | None:
-    """Return the node that carries the voice connection `session_id` of the aggregate `home_id`."""
+    """Return the node that hosts the voice connection `session_id` in the aggregate `home_id`."""
     aggregate = scope.runtime.aggregates.get(int(scope.params["home_id"]))
     for state in (
         aggregate.snapshot.voice_states.values() if aggregate and aggregate.snapshot else ()
@@ -58,7 +58,7 @@ async def find_voice_node(scope: NodeScope) -> VoiceNode | None:
 async def place_rooms(scope: SystemAggregateScope) -> None:
     """Move the rooms of an aggregate to the nodes where they belong.
 
-    Their people get new tokens.
+    Their users get new tokens.
     """
     rooms: dict[int, list[VoiceState]] = {}
     for state in scope.snapshot.voice_states.values():
@@ -85,10 +85,10 @@ def _move_to_node(scope: SystemAggregateScope, states: list[VoiceState], node: s
 
 @operation(name="adopt_voice", commits=True)
 async def adopt_voice(scope: SystemAggregateScope, body: SavedVoiceStates) -> None:
-    """Continue the voice states of the owner before this one.
+    """Adopt the previous leader's voice states.
 
-    In a cluster, their people stay connected. On one machine, the rooms have ended with that owner,
-    so people get new tokens.
+    In a cluster, participants stay connected. On a single machine, the rooms died with that leader,
+    so participants get new tokens.
     """
     runtime, snapshot, nodes = scope.runtime, scope.snapshot, scope.runtime.voice.nodes
     states = [entry for entry in body.states if can_stay(snapshot, entry, runtime.wall_ms())]
@@ -113,7 +113,7 @@ async def adopt_voice(scope: SystemAggregateScope, body: SavedVoiceStates) -> No
         end_ringing_later(
             runtime, scope.aggregate.id, RingingUsers(call.message_id, [*call.ringing])
         )
-    # Sessions that began with this owner know none of these people yet.
+    # Sessions that began with this leader know none of these users yet.
     scope.publish([VoiceStateUpdate(entry, entry.channel_id) for entry in states], save=save)
     if nodes is None:
         scope.publish(

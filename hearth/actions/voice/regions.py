@@ -1,4 +1,4 @@
-"""Voice regions: the places where the nodes of a cluster stand. One machine has one region."""
+"""Voice regions: the locations of a cluster's nodes. A single machine has one region."""
 
 from hearth.core.operations import operation
 from hearth.core.voice.events import DEFAULT_REGION
@@ -15,12 +15,12 @@ async def list_voice_regions(scope: UserScope) -> list[VoiceRegionObject]:
 
 @operation("GET", "/guilds/{guild_id}/regions")
 async def list_guild_voice_regions(scope: GuildScope) -> list[VoiceRegionObject]:
-    """Return the voice regions that the channels of a guild can choose."""
+    """Return the voice regions available to a guild's channels."""
     return _regions(scope.runtime)
 
 
 def _regions(runtime: Runtime) -> list[VoiceRegionObject]:
-    """Return all regions. Of several, none is optimal: Hearth does not know where people are."""
+    """Return all regions. With several, none is marked optimal: Hearth has no geolocation."""
     ids = (runtime.voice.nodes and runtime.voice.nodes.regions()) or [DEFAULT_REGION]
     return [
         VoiceRegionObject(

@@ -1,4 +1,4 @@
-"""Finds scheduled events, checks who may change them, and commits changes. Stages need this too."""
+"""Scheduled event lookups, permission checks and commits, shared with stages."""
 
 from collections.abc import Sequence
 from typing import Any
@@ -24,7 +24,7 @@ _HOST_PERMISSIONS = {STAGE: STAGE_MODERATOR, VOICE: P.CONNECT, EXTERNAL: 0}
 
 
 async def load_event(scope: GuildScope) -> ScheduledEvent:
-    """Return the event in the path of the call. An invisible event is unknown."""
+    """Return the event named in the request path. A hidden event is reported as unknown."""
     event_id = int(scope.params["guild_scheduled_event_id"])
     event = scope.snapshot.scheduled_events.get(event_id)
     event = event or await scope.runtime.metadata.scheduled_event(event_id)
@@ -56,9 +56,9 @@ async def commit_event(
     delete: Sequence[Entity] = (),
     drop_rsvps: bool = False,
 ) -> ScheduledEvent:
-    """Commit a changed event, and return it as it was saved.
+    """Commit a changed event, and return the saved version.
 
-    Answers to past occurrences are deleted, and with `drop_rsvps` those to all occurrences.
+    RSVPs to past occurrences are deleted. `drop_rsvps` deletes those to all occurrences.
     """
     after = with_due_time(before, after, scope.runtime.wall_ms())
     if before.rule is not None and (drop_rsvps or after.start_ms != before.start_ms):

@@ -1,4 +1,4 @@
-"""The sounds of a guild, and playing them in voice (Discord reference, "Soundboard resource")."""
+"""Soundboard management and playback (Discord reference, "Soundboard resource")."""
 
 from msgspec import UNSET
 from msgspec.structs import replace
@@ -54,19 +54,19 @@ SOUNDS = ExpressionRules[Sound](
 
 @operation("GET", "/soundboard-default-sounds")
 async def get_soundboard_default_sounds(scope: UserScope) -> list[SoundObject]:
-    """The sounds that everybody can play."""
+    """Return the default sounds, which everyone can play."""
     return [sound_object(sound) for sound in DEFAULT_SOUNDS.values()]
 
 
 @operation("GET", PATH, anywhere=True)
 async def list_guild_soundboard_sounds(scope: GuildScope) -> SoundsObject:
-    """The guild's sounds. Their creators are shown to people who manage sounds."""
+    """Return a guild's sounds. Creators are included if you can manage sounds."""
     return SoundsObject(await _render_sounds(scope, *scope.snapshot.sounds.values()))
 
 
 @operation("GET", f"{PATH}/{{sound_id}}", anywhere=True)
 async def get_guild_soundboard_sound(scope: GuildScope, sound_id: int) -> SoundObject:
-    """One sound. Its creator is shown to people who manage sounds."""
+    """Return a sound. Its creator is included if you can manage sounds."""
     return (await _render_sounds(scope, SOUNDS.get(scope, sound_id)))[0]
 
 
@@ -136,8 +136,8 @@ async def send_soundboard_sound(scope: ChannelScope, body: SoundSend) -> None:
 
 
 async def _get_external_sound(scope: ChannelScope, body: SoundSend) -> Sound:
-    """Return a sound of another guild of the caller."""
-    # This may be a copy of an aggregate that another process owns. It is only read.
+    """Return a sound from another guild that the caller belongs to."""
+    # This may be a replica, which is fine because it is only read.
     other = (
         (await scope.runtime.load_aggregate(body.source_guild_id)).snapshot
         if body.source_guild_id
@@ -154,7 +154,7 @@ async def _get_external_sound(scope: ChannelScope, body: SoundSend) -> Sound:
 
 
 def _with_fields(scope: GuildScope, sound: Sound, body: SoundFields) -> Sound:
-    """Return a sound with the volume and the emoji of a request. It has one emoji at most."""
+    """Apply a request's volume and emoji. A sound has at most one emoji."""
     if body.volume is not UNSET:
         volume = 1 if body.volume is None else body.volume
         sound = replace(sound, volume_ppm=round(volume * FULL_VOLUME))

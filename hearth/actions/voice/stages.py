@@ -104,7 +104,7 @@ async def update_stage_instance(scope: ChannelScope, body: StagePatch) -> StageI
 async def delete_stage_instance(scope: ChannelScope) -> None:
     """Close a stage, and announce it in its chat.
 
-    A stage also closes when the last person leaves its channel. Its scheduled event ends with it.
+    A stage also closes when the last user leaves its channel. Its scheduled event ends with it.
     """
     stage = _get_stage(scope)
     for event in scope.snapshot.scheduled_events.values():

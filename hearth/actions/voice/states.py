@@ -1,5 +1,4 @@
-"""Voice states: join, leave, speak on a stage, and move people (Discord reference, "Voice
-resource")."""
+"""Joining and leaving voice, speaking on stages, and moving members between channels."""
 
 import secrets
 
@@ -155,7 +154,7 @@ def _apply_restrictions(snapshot: Snapshot, state: VoiceState, wall_ms: int) -> 
 def move_to_channel(
     runtime: Runtime, aggregate: Aggregate, state: VoiceState, channel: Channel
 ) -> None:
-    """Move somebody to another channel, where their client connects again."""
+    """Move a user to another channel, where their client reconnects."""
     snapshot = aggregate.snapshot
     assert snapshot is not None
     after = replace(
@@ -181,7 +180,7 @@ class VoiceModeration:
     """The voice part of a change to a member. `state` is their current voice state."""
 
     def __init__(self, scope: GuildScope, member: Member, body: MemberPatch) -> None:
-        """Check the permissions. Raises Refused."""
+        """Check the caller's permissions. Raises `ApiError`."""
         self.wants_move = body.channel_id is not UNSET
         self.values = {
             name: value
@@ -242,7 +241,7 @@ class VoiceModeration:
             move_to_channel(scope.runtime, scope.aggregate, state, self.target)
 
 
-# Operations with paths
+# REST operations
 
 
 @operation("GET", "/guilds/{guild_id}/voice-states/@me")
@@ -309,7 +308,7 @@ async def update_voice_state(scope: GuildScope, user_id: int, body: VoicePatch) 
     if body.suppress:
         after = replace(after, suppress=True, request_to_speak_ms=None)
     elif body.suppress is False and state.suppress:
-        # A person must accept the invitation, by removing this time.
+        # Users accept the invitation by clearing this timestamp.
         requested_at = None if scope.aggregate.user(user_id).bot else scope.runtime.wall_ms()
         after = replace(after, suppress=False, request_to_speak_ms=requested_at)
     if after != state:
@@ -324,8 +323,7 @@ def _get_state(scope: GuildScope, user_id: int) -> VoiceState:
 
 
 def _stage_permissions(scope: GuildScope, state: VoiceState, channel_id: int | None) -> int:
-    """Return the caller's permissions on the stage where somebody is. `channel_id` must
-    match it."""
+    """Return the caller's permissions on the stage where a user is. `channel_id` must match it."""
     channel = scope.snapshot.channels[state.channel_id]
     if channel_id not in (None, channel.id):
         raise ApiError(UNKNOWN_VOICE_STATE)
@@ -351,7 +349,7 @@ def _render_state(scope: GuildScope, state: VoiceState) -> VoiceStateObject:
 async def update_voice_channel_status(scope: ChannelScope, body: VoiceStatusPut) -> None:
     """Set the status of a voice channel. Outside of it you also need MANAGE_CHANNELS.
 
-    The status disappears when the last person leaves.
+    The status disappears when the last user leaves.
     """
     channel = scope.channel
     if channel.type != ChannelType.GUILD_VOICE:

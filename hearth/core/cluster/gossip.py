@@ -1,8 +1,8 @@
-"""Tells which nodes of a cluster run: the protocol SWIM as a machine without I/O.
+"""Cluster membership and failure detection: the SWIM protocol as a sans-I/O state machine.
 
-Each node pings one other node in each period. If there is no answer, it asks others to ping. A node
-that nobody reaches is suspected, and dead if it does not deny that in time. News travels in the
-packets that are sent anyway. If two nodes have different views, one sends all its reports.
+Each node pings one peer per interval. If the peer does not respond, the node asks others to ping
+it. An unreachable node becomes suspect, and is declared dead unless it refutes that in time.
+Updates are piggybacked on these packets. Nodes whose views differ do a full sync.
 """
 
 from collections.abc import Callable, Sequence
@@ -21,40 +21,40 @@ from hearth.core.cluster.nodes import (
 )
 
 PROBE_INTERVAL_S = 0.5
-"""Time between two pings of a node."""
+"""Interval between probes."""
 
 PROBE_TIMEOUT_S = 0.15
-"""Time to answer a ping. Then other nodes are asked to ping."""
+"""Timeout of a direct ping. Indirect pings follow."""
 
 INDIRECT_PROBES = 3
-"""Nodes that are asked to ping a node that does not answer."""
+"""Number of peers asked to ping an unresponsive node."""
 
 MAX_TICK_DELAY_S = 0.25
-"""Delay of `tick` after which the caller was too slow to judge others."""
+"""If `tick` runs later than this, this node was too slow to judge its peers."""
 
 SUSPECT_TIMEOUT_S = 2.0
-"""Minimum time for a suspected node to deny its death. It grows with the number of nodes."""
+"""Minimum time a suspect has to refute the suspicion. It grows with the cluster size."""
 
 BOOTSTRAP_TIMEOUT_S = 2.0
-"""Time without any answer after which a seed begins a cluster of its own."""
+"""A seed that gets no response for this long starts a new cluster."""
 
 NAME_CONFLICT_TIMEOUT_S = 12.0
-"""Time for which a node waits until its name is free. A node that crashed keeps it for a while."""
+"""How long a node waits for its name to become free. A crashed node holds it for a while."""
 
 DEAD_NODE_TTL_S = 600.0
-"""Time for which dead nodes are remembered, and pinged in case they are only cut off."""
+"""How long dead nodes are remembered, and pinged in case they are only partitioned."""
 
 MAX_REPORTS_PER_PACKET = 16
-"""Maximum reports in a packet about nodes whose state changed."""
+"""Maximum updates piggybacked on one packet."""
 
 SYNC_INTERVAL_S = 0.4
-"""Minimum time between two requests for all reports of another node."""
+"""Minimum interval between full syncs."""
 
 MAX_RELAYED_PINGS = 1000
-"""Maximum pings for others that are remembered until their answer."""
+"""Maximum indirect pings in flight."""
 
 LEAVE_FANOUT = 5
-"""Nodes that are told directly that this one ends."""
+"""Number of peers notified directly when this node leaves."""
 
 OutgoingPackets = list[tuple[NodeAddress, GossipPacket]]
 """Packets, and where to send them."""
@@ -81,36 +81,35 @@ class Gossip:
         self.joined = False
         """Whether this node is a member, and others know it."""
         self.conflicting_node: Node | None = None
-        """The node because of which this one must end: it has the same name or address, or other
-        versions."""
+        """The node that forces this one to exit: same name or address, or incompatible version."""
         self._state, self._incarnation, self._eligible = NodeState.ALIVE, 0, False
         self._is_seed = me.address in seeds
         self._seeds = [seed for seed in seeds if seed != me.address]
         self._rng, self._on_report = rng, on_report
         self._started_at = now
         self._join_rejected = False
-        """Whether another node does not let this one join."""
+        """Whether a peer has rejected this node's join request."""
         self._next_probe_at = now
         """When the next period begins."""
         self._broadcasts: dict[int, int] = {}
-        """The nodes whose state changed, and the packets that should still tell it."""
+        """Remaining retransmissions of each update, by node ID."""
         self._suspected: dict[int, float] = {}
-        """When suspected nodes are dead."""
+        """When each suspect will be declared dead."""
         self._ended_at: dict[int, float] = {}
         """When other nodes died or left."""
         self._probe_order: list[int] = []
         """The nodes that are pinged next, in reverse order."""
         self._digest, self._count = me.id, 1
-        """The IDs of all running nodes, joined by XOR, and the number of these nodes."""
+        """The XOR of all running nodes' IDs, and their count."""
         self._synced_at = now
-        """When this node last asked another one for all its reports."""
+        """When this node last requested a full sync."""
         self._sequence = 0
         self._pending_ping: tuple[int, int, float] | None = None
-        """The number, the node and the deadline of a ping that is not answered."""
+        """Sequence number, node ID and deadline of the outstanding ping."""
         self._probed_indirectly = False
         """Whether others were asked to ping the same node."""
         self._relayed: dict[int, tuple[NodeAddress, int]] = {}
-        """Pings for others: the address and the number of their question."""
+        """The requester's address and sequence number for each indirect ping."""
 
     @property
     def wake_at(self) -> float:
@@ -122,12 +121,12 @@ class Gossip:
 
     @property
     def running(self) -> list[Node]:
-        """Return all nodes that run, as far as this one knows, with itself."""
+        """All nodes believed to be running, including this one."""
         return [self.me, *(entry.node for entry in self.reports.values() if entry.state.is_running)]
 
     @property
     def healthy_addresses(self) -> set[NodeAddress]:
-        """The addresses of the other nodes that answer, or that have ended in order."""
+        """Addresses of the peers that are alive or have left gracefully."""
         by_age = sorted(self.reports.values(), key=lambda report: report.node.id)
         newest = {entry.node.address: entry.state for entry in by_age}
         return {at for at, state in newest.items() if state in (NodeState.ALIVE, NodeState.LEFT)}
@@ -139,29 +138,29 @@ class Gossip:
 
     @property
     def eligible_addresses(self) -> set[NodeAddress]:
-        """Return the addresses of all nodes that could serve people, with this one."""
+        """Addresses of all nodes eligible to lead, including this one."""
         others = {entry.node.address for entry in self.reports.values() if entry.able}
         return others | ({self.me.address} if self._eligible else set())
 
     @property
     def has_standby(self) -> bool:
-        """Return whether another node could serve people."""
+        """Whether another node is eligible to lead."""
         return any(entry.able and entry.state is NodeState.ALIVE for entry in self.reports.values())
 
     def set_eligible(self, eligible: bool) -> None:
-        """Tell others whether this node could serve people. The next packets say it."""
+        """Advertise in the following packets whether this node is eligible to lead."""
         if eligible != self._eligible:
             self._eligible, self._incarnation = eligible, self._incarnation + 1
 
     def leave(self) -> OutgoingPackets:
-        """End in order, and tell some nodes."""
+        """Leave gracefully, and notify a few peers."""
         self._state, self._incarnation = NodeState.LEFT, self._incarnation + 1
         others = [node for node in self.running if node is not self.me]
         targets = self._rng.sample(others, min(LEAVE_FANOUT, len(others)))
         return [(node.address, self._build_packet(PacketKind.PING, 0, node.id)) for node in targets]
 
     def receive(self, now: float, source: NodeAddress, packet: GossipPacket) -> OutgoingPackets:
-        """Handle a packet from `source`, and return the answers."""
+        """Handle a packet from `source`, and return the responses."""
         sender = packet.reports[0].node
         if packet.kind is PacketKind.JOIN:
             may_answer = self.joined and self._state.is_running
@@ -200,12 +199,12 @@ class Gossip:
         return out
 
     def tick(self, now: float) -> OutgoingPackets:
-        """Do everything that is due, and return packets to send."""
+        """Run due timers, and return the packets to send."""
         if not self.joined:
             return self._join(now)
         late = now - self._next_probe_at > MAX_TICK_DELAY_S
         for id in [id for id, deadline in self._suspected.items() if deadline <= now]:
-            if late:  # Answers may have arrived that this node had no time to read.
+            if late:  # Responses may be waiting unread in this node's socket.
                 self._suspected[id] = now + PROBE_INTERVAL_S
             else:
                 self._store_report(now, structs.replace(self.reports[id], state=NodeState.DEAD))
@@ -231,10 +230,10 @@ class Gossip:
             out += self._ping_next(now)
         return out
 
-    # Becoming a member
+    # Joining
 
     def _join(self, now: float) -> OutgoingPackets:
-        """Ask the seeds, until one answers or this node is alone."""
+        """Contact the seeds until one responds or this node starts its own cluster."""
         alone = self._is_seed and now - self._started_at >= BOOTSTRAP_TIMEOUT_S + self._rng.random()
         self.joined = not self._seeds or (alone and not self._join_rejected)
         self._next_probe_at = now + PROBE_INTERVAL_S
@@ -243,12 +242,12 @@ class Gossip:
         ]
 
     def _handle_join(self, source: NodeAddress, joining: Node) -> OutgoingPackets:
-        """Welcome a new node with all reports, or name the node that is in its way."""
+        """Send a new node all reports, or name the node that it conflicts with."""
         own_report = self._own_report()
         for report in (own_report, *self.reports.values()):
             other = report.node
             if other.address == joining.address:
-                taken = source != joining.address  # Otherwise it has started again.
+                taken = source != joining.address  # Otherwise it has restarted.
             else:
                 taken = other.name == joining.name
             if report.state.is_running and (taken or not other.is_compatible(joining)):
@@ -256,7 +255,7 @@ class Gossip:
         return self._full_sync(source)
 
     def _handle_join_response(self, now: float, packet: GossipPacket) -> None:
-        """Handle an answer to JOIN."""
+        """Handle a response to JOIN."""
         if packet.kind is PacketKind.ALL:
             self.joined, self._next_probe_at = True, now
             self._merge_reports(now, packet)
@@ -267,7 +266,7 @@ class Gossip:
             if certain or now - self._started_at > NAME_CONFLICT_TIMEOUT_S:
                 self.conflicting_node = conflicting
             elif conflicting.address not in self._seeds:
-                self._seeds.append(conflicting.address)  # If that node runs, it answers itself.
+                self._seeds.append(conflicting.address)  # If that node is running, it will respond.
 
     def _has_same_name(self, other: Node) -> bool:
         """Return whether a node at another address has the name of this one."""
@@ -279,11 +278,11 @@ class Gossip:
         return NodeReport(self.me, self._state, self._incarnation, self._eligible)
 
     def _build_packet(self, kind: PacketKind, number: int, to: int, about: int = 0) -> GossipPacket:
-        """Return a packet with the news for the node `to`."""
+        """Return a packet for the node `to`, with piggybacked updates."""
         reports = [self._own_report()]
         known = self.reports.get(to)
         if known is not None and known.state is not NodeState.ALIVE:
-            reports.append(known)  # The node must deny this.
+            reports.append(known)  # Gives the node a chance to refute it.
         broadcasts = [*self._broadcasts]
         if len(broadcasts) > MAX_REPORTS_PER_PACKET:
             broadcasts = sorted(broadcasts, key=self._broadcasts.__getitem__, reverse=True)[
@@ -313,7 +312,7 @@ class Gossip:
         return node.address, self._build_packet(PacketKind.PING, self._sequence, node.id)
 
     def _ping_next(self, now: float) -> OutgoingPackets:
-        """Ping the next node, and one that may only be cut off."""
+        """Ping the next node, and one dead node that may only be partitioned."""
         out: OutgoingPackets = []
         while self._probe_order and not self._is_running(self._probe_order[-1]):
             self._probe_order.pop()
@@ -377,20 +376,18 @@ class Gossip:
         self._store_report(now, report)
 
     def _advance_id(self, former: int) -> None:
-        """Take an ID above that of this node's former life, if the clock was set back meanwhile."""
+        """Move this node's ID above that of its previous run, in case the clock was set back."""
         if former > self.me.id:
             self._digest ^= self.me.id ^ (former + 1)
             self.me = structs.replace(self.me, id=former + 1)
 
     def _store_report(self, now: float, report: NodeReport) -> None:
-        """Keep a report, and tell others."""
+        """Store a report, and queue it for broadcast."""
         id = report.node.id
         if self._is_running(id) != report.state.is_running:
             self._digest ^= id
             self._count += 1 if report.state.is_running else -1
-            if (
-                report.state.is_running
-            ):  # At the end, a new node would not be pinged for a long time.
+            if report.state.is_running:  # Last in line, a new node would wait too long for a ping.
                 self._probe_order.insert(int(self._rng.random() * (len(self._probe_order) + 1)), id)
         self.reports[id] = report
         self._suspected.pop(id, None)

@@ -1,4 +1,4 @@
-"""The port through which the owner of a cluster hands jobs to other nodes."""
+"""The port through which the leader of a cluster hands jobs to other nodes."""
 
 from hearth.core.messages.previews.embeds import LinkPreview
 from hearth.core.messages.search.index import SearchCriteria

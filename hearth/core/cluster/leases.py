@@ -1,9 +1,9 @@
 """Leases: a node may own slots as long as a majority of voters renews its lease.
 
-A slot is a part of all aggregates. The database says which holder has a slot, and in which epoch.
-Another node takes the slot by raising the epoch, after a majority has confirmed that the holder's
-lease is over. Messages therefore need the voters, but not the database.
-`docs/decisions/0049-nodes.md` says why no slot has two owners.
+A slot is a partition of the aggregates. The database records each slot's holder and epoch. Another
+node takes a slot by incrementing the epoch, but only after a majority has confirmed that the
+holder's lease expired. So a slot never has two leaders, and sending messages needs the voters but
+not the database.
 """
 
 from collections.abc import Callable, Sequence
@@ -14,7 +14,7 @@ from msgspec import Struct
 from hearth.core.cluster.nodes import NodeAddress
 
 RENEW_S = 0.5
-"""Time between two renewals."""
+"""Interval between renewals."""
 
 VALID_S = 2.0
 """Time for which a renewal is valid, from the moment when it was requested."""
@@ -64,7 +64,7 @@ class Question(Struct, frozen=True, array_like=True, tag=1):
 
 
 class Vote(Struct, frozen=True, array_like=True, tag=2):
-    """The answer to a question."""
+    """The response to a question."""
 
     number: int
     yes: bool
@@ -90,7 +90,7 @@ class Voter:
         """When the end of a lease was confirmed."""
 
     def answer(self, now: float, question: Question) -> Vote:
-        """Return the answer to a question."""
+        """Return the response to a question."""
         if question.voters.n > self._voters.n:
             if self._address not in self._voters.addresses:
                 self._votes_since = now
@@ -148,7 +148,7 @@ class Lease:
         self._released: dict[int, int] = {}
         """The last epoch of each slot that this node gave away."""
         self._next = now
-        # A vote for the former life of this node must not fit a question of this one.
+        # A vote for the previous life of this node must not fit a question of this one.
         self._number = self.holder << 20 & (1 << 62) - 1
         self._ballots: dict[int, Ballot] = {}
 
@@ -186,7 +186,7 @@ class Lease:
         return until is not None and now < until and slot in self._epochs
 
     def took(self, now: float, slot: int, holder: int, epoch: int) -> None:
-        """Note what the database says about a slot. Only the present holder owns it."""
+        """Record what the database says about a slot. Only the current holder owns it."""
         released = self._released.get(slot, 0) >= epoch
         if self.is_valid(now) and holder == self.holder and not released:
             self._epochs[slot] = epoch
@@ -243,7 +243,7 @@ class Lease:
             self._until = max(self._until or until, until)
             self._renewed_by = max(self._renewed_by, question.voters.n)
         in_time = now - ballot.sent < ANSWER_S
-        # Other nodes ask the present voters for the end of this lease, so they must know it.
+        # Other nodes ask the current voters for the end of this lease, so they must know it.
         known = question.wish is Wish.SETTLE or self._renewed_by == question.voters.n
         return question if question.wish is not Wish.RENEW and in_time and known else None
 

@@ -1,7 +1,4 @@
-"""The nodes of a cluster, and the packets in which they tell each other about themselves.
-
-`docs/decisions/0049-nodes.md` explains the cluster.
-"""
+"""Cluster nodes and their gossip packets."""
 
 from collections.abc import MutableSequence, Sequence
 from enum import IntEnum
@@ -12,18 +9,18 @@ from msgspec import Meta, Struct
 T = TypeVar("T")
 
 OLDEST_VERSION, NEWEST_VERSION = 1, 1
-"""The formats of packets and links that this program understands."""
+"""The range of cluster protocol versions that this release supports."""
 
 
 class NodeAddress(NamedTuple):
-    """The IP address and port of a node, for datagrams and for links."""
+    """The IP address and port of a node, for datagrams and for connections."""
 
     host: str
     port: int
 
 
 class Node(Struct, frozen=True, array_like=True):
-    """A running node. If the node starts again, it is another `Node` with a greater ID."""
+    """A running node. After a restart, it is a new `Node` with a greater ID."""
 
     id: int
     name: str
@@ -37,14 +34,14 @@ class Node(Struct, frozen=True, array_like=True):
 
 
 class NodeState(IntEnum):
-    """The state of a node. Of two reports with the same incarnation, the greater state counts."""
+    """A node's state. Between reports with the same incarnation, the greater state wins."""
 
     ALIVE = 0
     SUSPECT = 1
-    """The node did not answer. It is dead if it does not deny that in time."""
+    """The node did not respond. It is declared dead unless it refutes that in time."""
     DEAD = 2
     LEFT = 3
-    """The node ended in order."""
+    """The node left gracefully."""
 
     @property
     def is_running(self) -> bool:
@@ -53,13 +50,13 @@ class NodeState(IntEnum):
 
 
 class NodeReport(Struct, frozen=True, array_like=True):
-    """The state of a node. Only the node itself raises its incarnation, to deny its death."""
+    """A node's state. Only the node itself increments its incarnation, to refute a suspicion."""
 
     node: Node
     state: NodeState = NodeState.ALIVE
     incarnation: int = 0
     able: bool = False
-    """Whether the node could serve people. Nodes of earlier versions do not say so."""
+    """Whether the node is eligible to lead. Older versions omit this."""
 
     @property
     def sort_key(self) -> tuple[int, NodeState, bool]:
@@ -68,21 +65,21 @@ class NodeReport(Struct, frozen=True, array_like=True):
 
 
 class PacketKind(IntEnum):
-    """The meaning of a packet."""
+    """The type of a gossip packet."""
 
     PING = 0
     ACK = 1
-    """The answer to PING."""
+    """The response to PING."""
     ASK = 2
-    """Ping another node, because the sender gets no answer from it."""
+    """Requests an indirect ping of a node that the sender cannot reach."""
     JOIN = 3
     """The sender wants to become a member."""
     COMPARE = 4
     """Send all reports."""
     ALL = 5
-    """A part of all reports. It answers COMPARE, and also JOIN: its sender is a member now."""
+    """One page of a full sync, in response to COMPARE or an accepted JOIN."""
     REFUSED = 6
-    """The second report names the node because of which the sender of JOIN cannot be a member."""
+    """Rejects a JOIN. The second report names the conflicting node."""
 
 
 class GossipPacket(Struct, frozen=True, array_like=True, tag=0):
@@ -90,10 +87,10 @@ class GossipPacket(Struct, frozen=True, array_like=True, tag=0):
 
     kind: PacketKind
     number: int
-    """Joins an answer to its question."""
+    """Matches a response to its request."""
     reports: Annotated[list[NodeReport], Meta(min_length=1)]
     digest: int = 0
-    """The IDs of all nodes that run, joined by XOR. Equal views have equal digests."""
+    """The XOR of all running nodes' IDs. Equal views have equal digests."""
     about: int = 0
     """The ID of the node that ASK is about."""
 
@@ -101,14 +98,8 @@ class GossipPacket(Struct, frozen=True, array_like=True, tag=0):
 class RandomSource(Protocol):
     """Random numbers, such as a `random.Random`."""
 
-    def random(self) -> float:
-        """Return a number from 0 to 1."""
-        ...
+    def random(self) -> float: ...
 
-    def sample(self, population: Sequence[T], k: int) -> list[T]:
-        """Return `k` different elements."""
-        ...
+    def sample(self, population: Sequence[T], k: int) -> list[T]: ...
 
-    def shuffle(self, x: MutableSequence[T]) -> None:
-        """Change the order of the elements."""
-        ...
+    def shuffle(self, x: MutableSequence[T]) -> None: ...

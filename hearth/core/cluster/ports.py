@@ -9,7 +9,7 @@ from hearth.core.cluster.nodes import NodeAddress
 
 
 class Place(Struct, frozen=True):
-    """The owner of a slot."""
+    """The leader of a slot."""
 
     slot: int
     holder: int
@@ -32,18 +32,18 @@ class Places(Protocol):
     async def take(self, place: Place, holder: int, owner: NodeAddress, voters: int) -> bool:
         """Give a slot to `holder` with the next epoch; return False if another node was faster.
 
-        A majority of the voters with the number `voters` has confirmed that the lease of the former
-        holder is over.
+        A majority of the voters with the number `voters` has confirmed that the lease of the
+        previous holder is over.
         """
         ...
 
     async def release(self, slot: int, epoch: int) -> None:
-        """Free a slot after the last write of its owner."""
+        """Free a slot after the last write of its leader."""
         ...
 
     async def change(self, voters: Voters) -> bool:
         """Replace the voters; return False if another node was faster.
 
-        A majority of the present ones has agreed to `Wish.SETTLE`.
+        A majority of the current ones has agreed to `Wish.SETTLE`.
         """
         ...

@@ -1,21 +1,21 @@
-"""The state of a cluster, as one of its nodes tells it to `hearth cluster`."""
+"""The cluster status that a node reports to `hearth cluster`."""
 
 from msgspec import Struct
 
 STATUS_SOCKET = "cluster.sock"
-"""Name of the socket in the data directory where a node tells its `ClusterStatus` as JSON."""
+"""The socket in the data directory that serves a node's `ClusterStatus` as JSON."""
 
 
 class NodeLoad(Struct, frozen=True):
-    """The tasks and the load of a node, as it tells them itself."""
+    """A node's self-reported roles and load."""
 
     roles: tuple[str, ...]
     region: str | None
     sessions: int
     lag_s: float | None
-    """The longest time that a worker waited for the owner. None if one has no owner."""
+    """The slowest worker's round-trip time to the leader. None if a worker has no leader."""
     copy_lag_s: float | None
-    """The age of the node's copy of the messages. None if it follows none."""
+    """Replication lag of the node's message log. None if it has no replica."""
     counters: bool = False
     """Whether the node keeps counters in Valkey."""
     rules: tuple[str, str] | None = None
@@ -23,16 +23,16 @@ class NodeLoad(Struct, frozen=True):
 
 
 class NodeStatus(Struct, frozen=True):
-    """A node that runs."""
+    """A running node."""
 
     name: str
     address: str
     votes: bool
-    """Whether this node helps to decide which one is the owner."""
+    """Whether this node votes in leader elections."""
     able: bool = True
-    """Whether this node could be the owner now."""
+    """Whether this node could be the leader now."""
     work: NodeLoad | None = None
-    """None if the node accepts no link."""
+    """None if the node is unreachable."""
 
 
 class ClusterStatus(Struct, frozen=True):
@@ -41,20 +41,20 @@ class ClusterStatus(Struct, frozen=True):
     name: str
     address: str
     nodes: list[NodeStatus]
-    """All nodes that run, with the asked one."""
+    """All running nodes, including this one."""
     lost_voters: list[str]
-    """The addresses of nodes that vote, but do not run."""
+    """Addresses of the voters that are down."""
     owner: str | None
-    """The address of the owner, or None."""
+    """The address of the leader, or None."""
     epoch: int
     """Number of leader elections so far."""
     since: int
-    """When the owner began, in Unix seconds."""
+    """When the leader was elected, in Unix seconds."""
     ahead_s: float
     """The difference between the node's clock and that of the database."""
     database: str
-    """Why the database does not answer, or an empty text."""
+    """Why the database does not respond, or an empty string."""
     copy: str = ""
-    """Why the copy of the messages on this node is not current, or an empty text."""
+    """Why the replica of the messages on this node is not current, or an empty string."""
     fault: str = ""
-    """Why this node cannot be the owner, or an empty text."""
+    """Why this node cannot be the leader, or an empty string."""

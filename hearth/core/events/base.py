@@ -1,6 +1,6 @@
-"""The common part of all gateway events: intents, audiences and the decorator `@event`.
+"""Intents, audiences, the `Event` base class and the `@event` decorator.
 
-(Discord topics "Gateway events" and "Gateway", "List of intents".)
+See Discord's "Gateway events" and "Gateway: List of intents".
 """
 
 from collections.abc import Callable, Sequence
@@ -50,21 +50,21 @@ KNOWN_INTENTS = (1 << 28) - 1
 PRIVILEGED_INTENTS = Intent.GUILD_MEMBERS | Intent.GUILD_PRESENCES | Intent.MESSAGE_CONTENT
 
 AudienceKind = Literal["guild", "channel", "messages", "user", "place"]
-"""All members of a guild, those who see a channel, those who read its messages, or one user.
+"""Who receives an event: a guild's members, a channel's viewers or readers, or one user.
 
-A place is a channel if the event has one, and the guild if its `channel_id` is 0.
+"place" means the event's channel, or the guild if its `channel_id` is 0.
 """
 
 NO_INTENT_REQUIRED = 1 << 62
-"""A bit in the intents of every session, for events that need no intent."""
+"""A pseudo-intent that every session has."""
 
 USERS_ONLY_INTENT = 1 << 61
-"""A bit in the intents of people's sessions only, for events that bots never get."""
+"""A pseudo-intent that only user sessions have, for events that bots never receive."""
 
 CONTENT_INTENT = int(Intent.MESSAGE_CONTENT)
 
 USER_INTENTS = NO_INTENT_REQUIRED | USERS_ONLY_INTENT | ALL_INTENTS
-"""The intents of a person's session."""
+"""The intents of a user's session."""
 
 
 class EventContext(Protocol):
@@ -72,7 +72,7 @@ class EventContext(Protocol):
 
     @property
     def snapshot(self) -> Snapshot | None:
-        """The snapshot of the guild or private channel; None for events of one user."""
+        """The snapshot of the guild or DM; None for events of one user."""
         ...
 
     def user(self, user_id: int) -> User:
@@ -99,26 +99,24 @@ class EventContext(Protocol):
 
 
 class Event(Struct, gc=False):
-    """One event for sessions. `@event` sets the class variables."""
+    """A gateway event. `@event` sets the class variables."""
 
     name: ClassVar[str] = ""
     intent: ClassVar[int] = NO_INTENT_REQUIRED
     direct: ClassVar[int] = USERS_ONLY_INTENT
-    """The intent that private channels need instead of `intent`."""
+    """The intent that DMs need instead of `intent`."""
     to: ClassVar[AudienceKind] = "guild"
     needs: ClassVar[int] = 0
     small: ClassVar[bool] = False
-    """Whether people in guilds above 250 members get only events about themselves."""
+    """Whether users in guilds above 250 members get only events about themselves."""
     followed: ClassVar[bool] = False
-    """Whether people in these guilds also get events of members that they follow."""
+    """Whether users in these guilds also get events of members that they follow."""
     to_others: ClassVar[bool] = False
     """Whether a bot gets no events about itself."""
     own: ClassVar[bool] = False
     """Whether the user that the event is about needs no intent."""
     content: ClassVar[bool] = False
-    """Whether sessions without MESSAGE_CONTENT get `redacted_data`, unless the event concerns their
-    user.
-    """
+    """Whether bots without MESSAGE_CONTENT get `redacted_data`. See `concerns` for exceptions."""
 
     @property
     def channel_id(self) -> int:
@@ -136,7 +134,7 @@ class Event(Struct, gc=False):
         return 0
 
     def is_visible_to(self, snapshot: Snapshot, member: Member) -> bool:
-        """Return whether a member who has the permission `needs` may get this very event."""
+        """Return whether a member with the permission `needs` may receive this particular event."""
         return True
 
     def concerns(self, user_id: int) -> bool:
@@ -184,8 +182,8 @@ def event(
 ) -> Callable[[E], E]:
     """Declare a class as the event `name`, with its intent, audience and permission.
 
-    The default of `direct` is the matching intent for private channels. If there is none, only
-    people get the event there.
+    The default of `direct` is the matching intent for DMs. If there is none, only users get the
+    event there.
     """
 
     def declare(kind: E) -> E:
@@ -208,6 +206,6 @@ def guild_id_of(context: EventContext) -> int:
 
 
 def guild_id_field(context: EventContext) -> dict[str, str]:
-    """Return the `guild_id` of an event in a channel, or nothing for a private channel."""
+    """Return the `guild_id` of an event in a channel, or nothing for a DM."""
     guild = None if context.snapshot is None else context.snapshot.guild
     return {} if guild is None else {"guild_id": str(guild.id)}

@@ -1,11 +1,11 @@
-"""The port for values that outlive a process for a while: counters and saved sessions."""
+"""Interface of the shared cache, which keeps counters and sessions across restarts."""
 
 from collections.abc import AsyncIterator, Sequence
 from typing import NamedTuple, Protocol
 
 
 class CacheEntry(NamedTuple):
-    """A value that expires after `ttl_s` seconds. With 0, the value of this name is deleted."""
+    """A value that expires after `ttl_s` seconds. A TTL of 0 deletes the entry."""
 
     name: bytes
     value: bytes = b""
@@ -13,17 +13,18 @@ class CacheEntry(NamedTuple):
 
 
 class SharedCache(Protocol):
-    """Values by group and name, for one caller at a time. Values can be lost at any moment.
+    """A key-value cache that may lose data at any time. Not safe for concurrent use.
 
-    All methods but `close` can raise `StorageUnavailableError`. After a loss, the next call does.
+    Every method except `close` can raise `StorageUnavailableError`. The first call after a loss
+    does.
     """
 
     async def put(self, group: str, values: Sequence[CacheEntry]) -> None:
-        """Store, replace or delete values. Without values, test whether storing is possible."""
+        """Store, replace or delete entries. An empty list checks that the cache is writable."""
         ...
 
     def scan(self, group: str) -> AsyncIterator[list[bytes]]:
-        """Yield all values of a group, some at a time. A value can come twice."""
+        """Yield a group's values in batches. Duplicates are possible."""
         ...
 
     async def pop(self, group: str, name: bytes) -> bytes | None:
@@ -31,5 +32,5 @@ class SharedCache(Protocol):
         ...
 
     async def close(self) -> None:
-        """Close the connection. May be called again."""
+        """Close the connection. Idempotent."""
         ...

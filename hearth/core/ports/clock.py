@@ -1,10 +1,10 @@
-"""The port through which rules read the time."""
+"""The clock interface, injected so that tests control time."""
 
 from typing import Protocol
 
 
 class Clock(Protocol):
-    """The time of this process."""
+    """A monotonic clock and a wall clock."""
 
     def now(self) -> float:
         """Return monotonic seconds."""

@@ -5,17 +5,14 @@ from hearth.core.retry import FailureKind
 
 
 class ConflictError(Exception):
-    """A unique value such as a username is taken, or a row refers to another that is missing.
-
-    Nothing was written.
-    """
+    """A unique or foreign key constraint was violated. Nothing was written."""
 
 
 class StorageFullError(Exception):
-    """The disk or the message log is full. Nothing of the change was written.
+    """The disk or the message log is full. Nothing was written.
 
-    The text is a sentence for the operator: it names the disk and the space, or the setting.
-    `reason` says the same to everybody, in a few words.
+    The message is for the operator: it names the disk and its free space, or the setting. `reason`
+    is a short version that is safe to show to clients.
     """
 
     def __init__(self, text: str, reason: str = "disk full") -> None:
@@ -23,21 +20,19 @@ class StorageFullError(Exception):
         self.reason = reason
 
     def copy(self) -> "StorageFullError":
-        """Return the same error, to be raised once more."""
         return StorageFullError(str(self), self.reason)
 
     def to_api_error(self) -> ApiError:
-        """Return the refusal of a call. This error is its cause, so that operators get the text."""
+        """Return a 503 with this error as its cause, so that operators see the message."""
         exc = ApiError(STORAGE_FULL, {"reason": self.reason})
         exc.__cause__ = self
         return exc
 
 
 class StorageUnavailableError(StorageFullError):
-    """A storage server does not answer or refuses requests. Nothing of the change was written.
+    """A storage server is down or rejects requests. Nothing was written.
 
-    `retry_s` is the time after which a new attempt makes sense. `failure` says whether the
-    operator must act first.
+    `retry_s` is the suggested retry delay. `failure` says whether the operator must act first.
     """
 
     def __init__(
@@ -48,11 +43,10 @@ class StorageUnavailableError(StorageFullError):
         self.retry_s = retry_s
 
     def copy(self) -> "StorageUnavailableError":
-        """Return the same error, to be raised once more."""
         return StorageUnavailableError(str(self), self.reason, self.retry_s, self.failure)
 
     def to_api_error(self) -> ApiError:
-        """Return the refusal of a call, with the time to wait."""
+        """Return a 503 with a Retry-After header."""
         wait_s = max(1, -int(-self.retry_s // 1))
         extra = {"reason": self.reason, "retry_after": wait_s}
         exc = ApiError(STORAGE_FULL, extra, {"Retry-After": str(wait_s)})
@@ -61,11 +55,10 @@ class StorageUnavailableError(StorageFullError):
 
 
 class DatabaseUnavailableError(StorageUnavailableError, ApiError):
-    """The database cannot be reached now. Nothing of the change was written.
+    """The database is unreachable. Nothing was written.
 
-    All code that survives a full disk survives this too: the work waits and is repeated. Doors that
-    get this error answer with status 503 and a time for the next attempt. `text` is a sentence for
-    the operator.
+    Code that handles a full disk handles this too, by waiting and retrying. Clients get a 503 with
+    a Retry-After header. `text` is for the operator.
     """
 
     def __init__(
@@ -79,16 +72,15 @@ class DatabaseUnavailableError(StorageUnavailableError, ApiError):
         self.retry_s = retry_s
 
     def copy(self) -> "DatabaseUnavailableError":
-        """Return the same error, to be raised once more."""
         return DatabaseUnavailableError(str(self), int(self.retry_s), self.failure)
 
     def to_api_error(self) -> ApiError:
-        """Return the refusal of a call: this error itself is one."""
+        """Return a copy, because this is already an `ApiError`."""
         return self.copy()
 
 
 def failure_reason(error: ApiError | StorageFullError) -> str:
-    """Return in a few words why something was not stored, for the log."""
+    """Return a short reason for a failed write, for the log."""
     if isinstance(error, StorageFullError):
         return error.reason
     return str(error.extra.get("reason", error.error.text))

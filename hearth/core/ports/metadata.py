@@ -1,6 +1,6 @@
-"""The port of the directory: metadata of guilds, channels, roles, members, users and tokens.
+"""Interface of the metadata store: guilds, channels, roles, members, users and tokens.
 
-Each subject has a file of its own, which lists the reads. Everything is written by `commit`.
+Each subject declares its own queries. Writes go through `commit`.
 """
 
 from collections.abc import Iterable
@@ -68,7 +68,7 @@ class MetadataStore(
     WelcomeStore,
     Protocol,
 ):
-    """The metadata. An SQL database is its durable form."""
+    """All metadata, backed by an SQL database."""
 
     async def commit(self, save: Iterable[Struct], delete: Iterable[Struct]) -> None:
         """Delete rows by their key, then write others, in one durable transaction.
@@ -94,11 +94,11 @@ class MetadataStore(
         ...
 
     async def load_snapshot(self, aggregate_id: int) -> Snapshot | None:
-        """Return a whole guild, or a private channel with its recipients and their users."""
+        """Return a whole guild, or a DM with its recipients and their users."""
         ...
 
     async def aggregate_id_of(self, channel_id: int) -> int | None:
-        """Return the key of a channel's aggregate: its guild, or the channel itself if private."""
+        """Return a channel's aggregate ID: the guild's ID, or the channel's own for a DM."""
         ...
 
     async def consume(
@@ -115,7 +115,7 @@ class MetadataStore(
         ...
 
     async def check(self) -> list[str]:
-        """Read everything and return a sentence for each fault."""
+        """Check the integrity of all data, and describe each problem."""
         ...
 
     async def greatest_id(self) -> int:
@@ -127,5 +127,5 @@ class MetadataStore(
         ...
 
     async def close(self) -> None:
-        """Finish queued work, then close. May be called again."""
+        """Finish queued work, then close. Idempotent."""
         ...

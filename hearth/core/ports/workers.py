@@ -1,8 +1,7 @@
-"""The ports between the processes of one Hearth: who owns an aggregate, and how changes reach the
-rest.
+"""Interfaces between the leader and its workers: the commit bus, RPC and placement.
 
-A single process owns every aggregate (`LocalPlacement`). Tests run the same rules through two
-processes.
+The leader owns every aggregate (`LocalPlacement`). Tests also run the same rules through a second
+runtime.
 """
 
 from collections.abc import Callable, Sequence
@@ -18,12 +17,12 @@ from hearth.core.rate_limits import RateLimitStatus
 
 
 class CommitBus(Protocol):
-    """Carries commits to every process that keeps a copy of their aggregate."""
+    """Carries commits to every process that keeps a replica of their aggregate."""
 
     def publish(self, commit: Commit) -> None:
         """Deliver `commit` to every subscriber.
 
-        Subscribers in this process get it at once, others in the order of publication.
+        Local subscribers receive it synchronously, and remote ones in publication order.
         """
         ...
 
@@ -33,15 +32,15 @@ class CommitBus(Protocol):
 
 
 class LeaderChangedError(Exception):
-    """The owner ended while a call ran on a copy. The next owner must run the call."""
+    """The leader exited while a call ran on a replica. Retry the call on the next leader."""
 
 
 class RpcClient(Protocol):
-    """The connection to the process that owns an aggregate."""
+    """A worker's client for the leader."""
 
     @property
     def is_synced(self) -> bool:
-        """Whether each commit reaches the copies of this process before any later answer does."""
+        """Whether commits are applied to this process's replicas before any later response."""
         ...
 
     async def call(
@@ -54,20 +53,20 @@ class RpcClient(Protocol):
         reason: str | None,
         uploads: Sequence[Upload] = (),
     ) -> OperationResult:
-        """Run the operation `name` in the owner, and raise its refusal here.
+        """Run the operation `name` in the leader, and re-raise its error.
 
-        The reply's value is JSON (`Raw`).
+        The result's value is encoded JSON (`Raw`).
         """
         ...
 
     async def count(
         self, name: str, caller: Principal, params: dict[str, int | str]
     ) -> RateLimitStatus | None:
-        """Count a call that runs or was refused here against its rate limit. Can raise a 429."""
+        """Charge the rate limit for a call served or rejected locally. Can raise a 429."""
         ...
 
     async def snapshot(self, aggregate_id: int) -> Snapshot | None:
-        """Return the owner's current snapshot of a guild."""
+        """Return the leader's current snapshot of a guild."""
         ...
 
 
@@ -75,7 +74,9 @@ class Placement(Protocol):
     """Knows which process owns which aggregate."""
 
     def leader_for(self, aggregate_id: int) -> RpcClient | None:
-        """Return the link to the owner of `aggregate_id`, or None if this process owns it."""
+        """Return the connection to the leader of `aggregate_id`, or None if this process owns
+        it.
+        """
         ...
 
 
@@ -83,5 +84,5 @@ class LocalPlacement:
     """The placement of a single process, which owns every aggregate."""
 
     def leader_for(self, aggregate_id: int) -> RpcClient | None:
-        """Return None: every aggregate is here."""
+        """Return None, because every aggregate is local."""
         return None

@@ -1,4 +1,4 @@
-"""The sounds that every soundboard has. Each is computed from a few notes at its first use."""
+"""The default soundboard sounds, synthesized from a few notes on first use."""
 
 import struct
 from functools import cache
@@ -8,7 +8,6 @@ from typing import NamedTuple
 from hearth.core.voice.soundboard import Sound
 
 SAMPLE_RATE = 16_000
-"""Samples per second."""
 
 _PEAK = 14_000
 """The loudest sample, of 32,767."""
@@ -44,7 +43,7 @@ _SOUNDS: tuple[tuple[str, str, tuple[_Note, ...]], ...] = (
         (_Note(0, 0.35, 294, 4), _Note(0.3, 0.35, 277, 4), _Note(0.6, 0.8, 262, 4)),
     ),
 )
-"""Names, emojis and notes. The place is the ID, so new sounds go to the end."""
+"""Names, emojis and notes. The position is the ID, so append new sounds."""
 
 DEFAULT_SOUNDS = {
     id: Sound(id=id, guild_id=0, name=name, emoji_name=emoji)
@@ -60,7 +59,7 @@ def render_default_sound(sound_id: int) -> bytes:
     for note in notes:
         first, count = int(note.start_s * SAMPLE_RATE), int(note.length_s * SAMPLE_RATE)
         for i in range(count):
-            # A note that begins or ends at once would click.
+            # Fade in and out to avoid clicks.
             loudness = min(1, i / 64) * exp(-2 * i / count) * (1 - i / count)
             phase = tau * note.hertz * i / SAMPLE_RATE
             wave = sum(sin(n * phase) / n for n in range(1, note.overtones + 1))

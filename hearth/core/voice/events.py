@@ -1,4 +1,4 @@
-"""Events of voice: voice states, connection data, stages and calls (Discord, "Gateway events")."""
+"""Gateway events for voice states, stages, calls and the soundboard."""
 
 from typing import Any
 
@@ -22,7 +22,7 @@ from hearth.core.voice.soundboard import Sound, sound_object
 from hearth.core.wire_names import wire_name
 
 DEFAULT_REGION = "hearth"
-"""The voice region of one machine, and of nodes that name none."""
+"""The region of a single machine, and of nodes that configure none."""
 
 
 @event("VOICE_STATE_UPDATE", intent=Intent.GUILD_VOICE_STATES, to="channel")
@@ -64,7 +64,7 @@ class VoiceStateUpdate(Event):
 @event("VOICE_SERVER_UPDATE", to="user")
 @wire_name("VoiceServerUpdate")
 class VoiceServerUpdate(Event):
-    """The address and token for the voice connection of the session that asked for it."""
+    """The endpoint and token for a session's voice connection."""
 
     user: int
     session: str

@@ -17,12 +17,12 @@ from hearth.core.wire_names import wire_name
 
 @wire_name("VoiceState")
 class VoiceState(Struct, frozen=True, gc=False, kw_only=True):
-    """A user's place in voice. There is at most one in each guild or private channel (`home_id`).
+    """A user's voice state. There is at most one per guild or DM (`home_id`).
 
-    `session_id` names the voice connection, and everyone sees it. `session` is the gateway session
-    that joined, and `endpoint` the address where its client connects. People whom a moderator moved
-    there are `let_in` and do not need CONNECT. Server mute and deafen belong to the member.
-    `self_stream` says whether the media server receives a screen.
+    `session_id` is the public ID of the voice connection. `session` is the gateway session that
+    joined, and `endpoint` is where its client connects. Users moved in by a moderator are `let_in`
+    and don't need CONNECT. Server mute and deafen are stored on the member. `self_stream` is
+    whether the media server receives a screen share.
     """
 
     home_id: int
@@ -40,12 +40,12 @@ class VoiceState(Struct, frozen=True, gc=False, kw_only=True):
     let_in: bool = False
     self_stream: bool = False
     node: str = ""
-    """In a cluster, the ID of the node that carries the room, once there is one."""
+    """In a cluster, the ID of the node that hosts the room, once assigned."""
 
 
 @wire_name("VoiceChannel")
 class VoiceChannel(Struct, frozen=True, gc=False, kw_only=True):
-    """A voice channel with people in it: since when (epoch seconds), and its status text."""
+    """An occupied voice channel: its start time in epoch seconds, and its status text."""
 
     channel_id: int
     started_s: int | None = None
@@ -61,13 +61,13 @@ class StageInstance(Struct, frozen=True, gc=False, kw_only=True):
     channel_id: int
     topic: str
     privacy_level: int = 2
-    """With 1, people outside of a listed guild can find the stage."""
+    """With 1, users outside of a listed guild can find the stage."""
     event_id: int | None = None
 
 
 @wire_name("Call")
 class Call(Struct, frozen=True, gc=False, kw_only=True):
-    """A call in a private channel: its message, the people who are called, and those who joined."""
+    """A call in a DM: its message, the users who are called, and those who joined."""
 
     channel_id: int
     message_id: int
@@ -85,7 +85,7 @@ class SavedVoiceStates(Struct, kw_only=True):
     calls: list[Call] = []
 
 
-# Replies
+# Responses
 
 
 class VoiceStateObject(Struct, gc=False, kw_only=True):
@@ -130,7 +130,7 @@ def voice_state_object(
 def full_voice_state_object(
     state: VoiceState, guild_id: int | None, member: Member | None, user: User, *, gone: bool
 ) -> VoiceStateObject:
-    """Return a voice state with its guild and member. Both are null in a private channel."""
+    """Return a voice state with its guild and member. Both are null in a DM."""
     result = voice_state_object(state, None if guild_id is None else member, gone=gone)
     result.guild_id = None if guild_id is None else str(guild_id)
     if guild_id is not None and member is not None:
@@ -174,7 +174,7 @@ class VoiceRegionObject(Struct, gc=False, kw_only=True):
 
 
 class Ringable(Struct, gc=False, kw_only=True):
-    """Whether the caller may ring others in a private channel."""
+    """Whether the caller may ring others in a DM."""
 
     ringable: bool
 

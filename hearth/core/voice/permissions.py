@@ -1,6 +1,6 @@
-"""The rules of voice: who may be in a channel, speak there, and hear others.
+"""Who may stay in a voice channel, speak, listen and stream.
 
-Pure (Discord reference, "Permissions", "Voice resource", "Stage instance").
+See Discord's "Permissions", "Voice resource" and "Stage instance".
 """
 
 from msgspec import Struct
@@ -32,16 +32,16 @@ class VoiceTicket(Struct):
 
 
 def is_full(snapshot: Snapshot, channel: Channel, user_id: int) -> bool:
-    """Return whether a channel has no room for this user. People inside keep their place."""
+    """Return whether a channel is at its user limit, not counting this user."""
     states = snapshot.voice_states.values()
     occupants = sum(s.channel_id == channel.id and s.user_id != user_id for s in states)
     return bool(channel.user_limit) and occupants >= (channel.user_limit or 0)
 
 
 def can_stay(snapshot: Snapshot, state: VoiceState, wall_ms: int) -> bool:
-    """Return whether somebody may stay in their channel.
+    """Return whether a user may stay in their channel.
 
-    People whom a moderator moved there do not need CONNECT. A timeout or hold ends every stay.
+    Users whom a moderator moved there do not need CONNECT. A timeout or hold ends every stay.
     """
     member = snapshot.members.get(state.user_id)
     channel = snapshot.channels.get(state.channel_id)
@@ -57,7 +57,7 @@ def can_stay(snapshot: Snapshot, state: VoiceState, wall_ms: int) -> bool:
 
 
 def is_suppressed(snapshot: Snapshot, state: VoiceState, wall_ms: int) -> bool:
-    """Return whether the channel keeps somebody from speaking.
+    """Return whether the channel keeps a user from speaking.
 
     The reason is a missing SPEAK permission or the AFK channel. On a stage, its moderators decide.
     """
@@ -85,7 +85,7 @@ def reconcile_state(snapshot: Snapshot, state: VoiceState, wall_ms: int) -> Voic
 
 
 def can_stream(snapshot: Snapshot, state: VoiceState, wall_ms: int) -> bool:
-    """Return whether somebody may share a camera or a screen."""
+    """Return whether a user may share a camera or a screen."""
     member = snapshot.members.get(state.user_id)
     channel = snapshot.channels.get(state.channel_id)
     if member is None or channel is None:
@@ -96,9 +96,9 @@ def can_stream(snapshot: Snapshot, state: VoiceState, wall_ms: int) -> bool:
 def media_permissions(
     snapshot: Snapshot, state: VoiceState, wall_ms: int
 ) -> tuple[bool, bool, bool, bool, bool]:
-    """Return the rights of somebody, in the order of `hearth.core.voice.ports.MediaPermissions`.
+    """Return the permissions of a user, in the order of `hearth.core.voice.ports.MediaPermissions`.
 
-    People who may not stay may do nothing. Somebody invited to speak on a stage is not heard before
+    Users who may not stay may do nothing. A user invited to speak on a stage is not heard before
     they accept.
     """
     member = snapshot.members.get(state.user_id)

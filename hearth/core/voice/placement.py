@@ -1,6 +1,6 @@
-"""The nodes of a cluster that carry voice, and the rule that places rooms on them.
+"""Tracks a cluster's voice nodes, and decides which one hosts each room.
 
-Pure (decision 0065). Time passes only in `tick`, so an owner that hangs blames no other node.
+Time advances only in `tick`, so a stalled leader does not declare other nodes dead.
 """
 
 from collections import Counter
@@ -13,10 +13,10 @@ from hearth.core.voice.models import VoiceState
 from hearth.core.voice.ports import MediaHealth, MediaRoute
 
 HEARTBEAT_INTERVAL_S = 0.25
-"""Time between two heartbeats of a node."""
+"""Interval between heartbeats of a node."""
 
 TICK_INTERVAL_S = 0.125
-"""Time between two calls of `tick`."""
+"""Interval between calls of `tick`."""
 
 SUSPECT_TIMEOUT_S = 0.75
 """Time without a heartbeat after which a node gets no more rooms."""
@@ -25,26 +25,26 @@ FAILOVER_TIMEOUT_S = 1.125
 """Time without a heartbeat after which the rooms of a node move."""
 
 PARTITION_TIMEOUT_S = 3.0
-"""The same if all other nodes fall silent together. An owner that is cut off ends before."""
+"""The failover timeout if all peers go silent at once. A partitioned leader exits sooner."""
 
 HANG_TIMEOUT_S = 1.375
-"""Time without a heartbeat after which a node counts as hung. A stall of a second is shorter."""
+"""A node without heartbeats for this long is hung. A one-second stall stays below it."""
 
 STARTUP_GRACE_S = 2.0
-"""Time for nodes with rooms to find a new owner."""
+"""Time for nodes with rooms to find a new leader."""
 
 MIN_UPTIME_S = 5.0
-"""Time for which a node must work before it takes rooms from another node that works."""
+"""Uptime required before a node takes rooms from a healthy node."""
 
 ADOPTION_WINDOW_S = 20.0
-"""Time for which a new owner accepts the voice states of the owner before it."""
+"""How long a new leader accepts the previous leader's voice states."""
 
 NODE_TTL_S = 60.0
-"""Time for which the region of a silent node is still listed."""
+"""How long a silent node's region stays listed."""
 
 
 class VoiceNode(Struct, frozen=True, kw_only=True):
-    """The heartbeat of a node that carries voice."""
+    """A voice node's heartbeat."""
 
     id: str
     """Differs at each start, because rooms end with their process."""
@@ -66,10 +66,7 @@ class _NodeRecord(Struct):
 
 
 class VoiceNodeRegistry:
-    """The owner's knowledge of voice in the cluster.
-
-    `leader_name` is the name of the owner's node.
-    """
+    """The leader's registry of voice nodes. `leader_name` is the leader's own node."""
 
     def __init__(self, leader_name: str) -> None:
         self._leader_name = leader_name
@@ -77,21 +74,18 @@ class VoiceNodeRegistry:
         self._records: dict[str, _NodeRecord] = {}
         self._load = Counter[str]()
         self._seen: set[tuple[int, int]] = set()
-        """Aggregate and user of each voice state that this owner has known, until
-        `ADOPTION_WINDOW_S`.
-        """
+        """The (aggregate ID, user ID) pairs seen during the adoption window."""
         self._last_status: object = None
         self.aggregates: dict[int, dict[int, str]] = {}
         """The node of each user in voice, by aggregate."""
 
     def record_heartbeat(self, node: VoiceNode) -> None:
-        """Note a heartbeat."""
         known = self._records.get(node.id)
         since = known.since if known and self._seen_within(known, FAILOVER_TIMEOUT_S) else self._now
         self._records[node.id] = _NodeRecord(node, self._now, since)
 
     def tick(self) -> bool:
-        """Let `TICK_INTERVAL_S` pass. Return whether rooms may belong on other nodes now."""
+        """Advance time by one tick. Return whether rooms may need to move."""
         self._now += TICK_INTERVAL_S
         self._records = {
             i: record
@@ -111,7 +105,7 @@ class VoiceNodeRegistry:
         return before != self._last_status
 
     def apply_commit(self, commit: Commit) -> None:
-        """Count the people on each node."""
+        """Count the users on each node."""
         for entity in commit.save:
             if isinstance(entity, VoiceState):
                 self._remove_user(commit.aggregate_id, entity.user_id)
@@ -134,11 +128,11 @@ class VoiceNodeRegistry:
 
     @property
     def is_new(self) -> bool:
-        """Whether this owner still accepts the voice states of the owner before it."""
+        """Whether this leader is still in its adoption window."""
         return self._now < ADOPTION_WINDOW_S
 
     def can_adopt(self, state: VoiceState) -> bool:
-        """Return whether this owner knows nothing newer than a voice state of the owner before."""
+        """Return whether a previous leader's voice state is still the newest known."""
         return self.is_new and (state.home_id, state.user_id) not in self._seen
 
     def node(self, id: str) -> VoiceNode | None:
@@ -147,11 +141,11 @@ class VoiceNodeRegistry:
         return None if known is None else known.node
 
     def live_nodes(self) -> list[VoiceNode]:
-        """Return the nodes that can carry rooms."""
+        """Return the nodes that can host rooms."""
         return [record.node for i, record in self._records.items() if self._keeps_rooms(i)]
 
     def is_hung(self, name: str) -> bool:
-        """Return whether the node with this name has fallen silent without a notice."""
+        """Return whether the named node has gone silent without announcing a shutdown."""
         known = (record for record in self._records.values() if record.node.name == name)
         last = max(known, key=lambda record: record.last, default=None)
         if last is None or last.node.leaving:
@@ -168,10 +162,10 @@ class VoiceNodeRegistry:
         return self.choose_node(channel and channel.rtc_region, room_node_id(snapshot, channel_id))
 
     def choose_node(self, region: str | None, current: str = "") -> str:
-        """Return the ID of the best node for a room that is on `current`. Without any, it stays.
+        """Return the best node's ID for a room, or `current` if there is no better node.
 
-        The region counts most. Then the owner's node is avoided, because nobody can move its rooms
-        when it fails. Load decides between the rest, but never moves a room.
+        The region matters most. Next, the leader's node is avoided, because nothing can move its
+        rooms when it fails. Load breaks ties, but never moves a room.
         """
 
         def rank(node: VoiceNode) -> tuple[bool, bool]:
@@ -205,7 +199,7 @@ class VoiceNodeRegistry:
         return record.last - record.since >= MIN_UPTIME_S
 
     def _is_partitioned(self) -> bool:
-        """Return whether it is probably the owner that has lost the network."""
+        """Return whether the leader itself has probably lost the network."""
         others = [
             record
             for record in self._records.values()
@@ -218,9 +212,9 @@ class VoiceNodeRegistry:
 
 
 def room_node_id(snapshot: Snapshot, channel_id: int) -> str:
-    """Return the ID of the node that has a channel's room, or an empty text.
+    """Return the ID of the node that has a channel's room, or an empty string.
 
-    After a takeover, people of one channel can be on two nodes. The one who came first decides.
+    After a failover, users of one channel can be on two nodes. The one who came first decides.
     """
     participants = (
         s for s in snapshot.voice_states.values() if s.channel_id == channel_id and s.node

@@ -1,7 +1,7 @@
 """The port between the rules of voice and the media server.
 
 The rules (`hearth.actions.voice.states`, `hearth.net.voice`) decide who may do what. The media
-server (`hearth.sfu`) knows only rooms, peers and packets, and trusts the rights that it gets.
+server (`hearth.sfu`) knows only rooms, peers and packets, and trusts the permissions that it gets.
 """
 
 from collections.abc import Callable, Mapping, Sequence
@@ -19,7 +19,7 @@ MICROPHONE, SOUNDSHARE, PRIORITY = 1, 2, 4
 
 
 class MediaPermissions(NamedTuple):
-    """The rights of a peer in its room."""
+    """The permissions of a peer in its room."""
 
     audio_in: bool
     """Be heard: SPEAK, neither muted nor suppressed."""
@@ -41,7 +41,7 @@ class PublishedStream(NamedTuple):
 
     kind: MediaKind
     ssrc: int
-    """The name of the stream in its room, chosen by the media server. Opcode 15 asks for it."""
+    """The stream's ID in its room, assigned by the media server and used in opcode 15."""
     mid: str
     """The section of the publisher's offer, or empty for a bot."""
     active: bool
@@ -51,10 +51,10 @@ class PublishedStream(NamedTuple):
 
 
 class MediaRoute(NamedTuple):
-    """A way to the media server, with a username and password to test it.
+    """A media server address, with ICE credentials for probing it.
 
-    The server answers connectivity checks with them (RFC 8445) for `PROBE_CREDENTIAL_TTL_S`
-    seconds, and does nothing else for their sender.
+    The credentials are valid for `PROBE_CREDENTIAL_TTL_S`, and only for connectivity checks (RFC
+    8445).
     """
 
     protocol: str
@@ -77,21 +77,20 @@ class IceServer(Struct, frozen=True):
 
 
 class MediaHealth(Struct, frozen=True, kw_only=True):
-    """The state of one process that carries media."""
+    """Statistics of one media process."""
 
     process: str
     """`main` for the server's own process, otherwise a number from 0."""
     pid: int
     """0 while the process does not run."""
     port: int
-    """The UDP port."""
     rooms: int
     peers: int
     lag_s: float
-    """The longest recent delay of its event loop."""
+    """The worst recent event loop lag."""
     resident_bytes: int
     drops: int
-    """Datagrams that the kernel refused to send."""
+    """Datagrams that the kernel failed to send."""
     restarts: int
     """How often the process was restarted."""
 
@@ -104,9 +103,9 @@ class MediaSettings(Struct, frozen=True, kw_only=True):
     hosts: tuple[str, ...]
     """The addresses that browsers connect to, best first. Without any, `host`."""
     tcp_port: int = 0
-    """The TCP port that takes media too, or 0."""
+    """The TCP port that also accepts media, or 0."""
     stun: str = ""
-    """`HOST:PORT` of a STUN server that tells the public address, or empty."""
+    """`HOST:PORT` of the STUN server for discovering the public address, or empty."""
     viewer_kbps: int = 0
     """Maximum kbit/s of video to one viewer, or 0 for no limit."""
     upload_kbps: int = 0
@@ -144,35 +143,28 @@ class MediaPeer(Protocol):
         ...
 
     def set_permissions(self, permissions: MediaPermissions) -> None:
-        """Change its rights, from the next packet on."""
+        """Change its permissions, from the next packet on."""
         ...
 
     def close(self) -> None:
-        """Leave the room. No packets are exchanged any more. It may be called again."""
+        """Leave the room. No packets are exchanged anymore. Idempotent."""
         ...
 
     async def offer(self, sdp: str) -> str:
-        """Return the answer to a browser's offer, the first or a later one.
-
-        Raises ValueError with one sentence if the offer cannot be answered.
-        """
+        """Return the SDP answer to an initial or later offer. Raise ValueError if it is invalid."""
         ...
 
     def label_streams(self, kinds: Mapping[str, MediaKind]) -> None:
-        """Say which video sections of its offer (by MID) are screens. The others are cameras.
-
-        Listeners are told again what the peer publishes.
-        """
+        """Mark video sections (by MID) as screens or cameras, and republish the peer's streams."""
         ...
 
     def set_subscriptions(
         self, others: int, wanted: Mapping[int, int], pixels: Mapping[int, int]
     ) -> None:
-        """Say what this viewer shows (opcode 15).
+        """Set the streams that this viewer displays (opcode 15).
 
-        `wanted` is a quality from 0 to 100 by `PublishedStream.ssrc`, `others` the quality of all
-        cameras not named, and `pixels` the size on the screen. Screens that are not named are not
-        sent.
+        `wanted` maps `PublishedStream.ssrc` to a quality from 0 to 100, and `pixels` to the
+        displayed size. `others` is the quality for unlisted cameras. Unlisted screens are not sent.
         """
         ...
 
@@ -191,8 +183,7 @@ class MediaListener(Protocol):
     def on_slot_mapped(
         self, peer: MediaPeer, mid: str, user_id: int | None, ssrc: int, kind: MediaKind
     ) -> None:
-        """The section `mid` of a viewer's offer now carries a stream of `user_id`, or nothing for
-        None."""
+        """The viewer's section `mid` now carries a stream of `user_id`, or nothing if None."""
         ...
 
     def on_lost(self, peer: MediaPeer, reason: str) -> None:
@@ -200,11 +191,11 @@ class MediaListener(Protocol):
         ...
 
     def on_crashed(self, peer: MediaPeer) -> None:
-        """The process that carried `peer` has crashed. The peer must join again."""
+        """The process that hosted `peer` has crashed. The peer must rejoin."""
         ...
 
     def on_demand(self, peer: MediaPeer, wanted: Mapping[int, int]) -> None:
-        """Somebody wants another quality of a publisher's streams.
+        """A user wants another quality of a publisher's streams.
 
         `wanted` is the best quality that anyone wants by `PublishedStream.ssrc`. 0 is nobody.
         """
@@ -219,7 +210,7 @@ class MediaBackend(Protocol):
         ...
 
     async def expect_bot(self, peer: MediaPeer, ip: str) -> None:
-        """Let a bot ask for its own address from `ip`, or from anywhere if `ip` is empty.
+        """Allow a bot's IP discovery from `ip`, or from anywhere if `ip` is empty.
 
         Raises ValueError if the peer has left.
         """
@@ -233,19 +224,18 @@ class MediaBackend(Protocol):
         ...
 
     def accept_tcp(self, on_close: Callable[[], None]) -> object | None:
-        """Return the asyncio.Protocol of a TCP connection that carries media, or None if none is
-        allowed.
+        """Return an asyncio protocol for a TCP media connection, or None to reject it.
 
-        `on_close` is called once when the connection ends.
+        `on_close` is called once when the connection closes.
         """
         ...
 
     async def probe_routes(self) -> Sequence[MediaRoute]:
-        """Return the ways to the media server, with passwords to test them."""
+        """Return the media server's addresses, with credentials for probing them."""
         ...
 
     def health(self) -> Sequence[MediaHealth]:
-        """Return the state of each process that carries media."""
+        """Return statistics for each media process."""
         ...
 
     async def close(self) -> None:

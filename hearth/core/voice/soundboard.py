@@ -10,13 +10,10 @@ from hearth.core.users.models import User, UserObject, user_json
 from hearth.core.wire_names import wire_name
 
 MAX_GUILD_SOUNDS = 48
-"""Maximum sounds of a guild."""
 
 MAX_SOUND_BYTES = 512 << 10
-"""Maximum size of a sound's file."""
 
 MAX_SOUND_DURATION_MS = 5200
-"""Maximum length of a sound."""
 
 SOUND_TYPES = frozenset({"audio/mpeg", "audio/ogg", "audio/wav"})
 """The types that a sound's file may have."""
@@ -44,12 +41,12 @@ class Sound(Struct, frozen=True, gc=False, kw_only=True):
 
     @property
     def path(self) -> str:
-        """Return the address of the file below /cdn."""
+        """The file's URL path under /cdn."""
         return f"soundboard-sounds/{self.id}"
 
 
 class SoundObject(Struct, gc=False, kw_only=True):
-    """A sound. `user` is its creator, for people who manage sounds."""
+    """A sound. `user` is its creator, for users who manage sounds."""
 
     sound_id: str
     name: str

@@ -1,4 +1,4 @@
-"""Brings calls of `hearth admin` from any node to the owner of the cluster."""
+"""Forwards `hearth admin` requests from any node to the leader."""
 
 import asyncio
 from collections.abc import Callable
@@ -14,23 +14,23 @@ from hearth.net.workers.connection import PeerClosedError
 SERVICE = "admin"
 
 LEADER_DISK_OPERATIONS = frozenset({"create_backup", "export_guild", "export_user"})
-"""Operations that write files to the disk of the owner."""
+"""Operations that write files to the disk of the leader."""
 
 LEADER_TIMEOUT_S, RETRY_DELAY_S = 15.0, 0.1
-"""Time for which a call waits for an owner, and the pause between two attempts."""
+"""How long a request waits for a leader, and the delay between attempts."""
 
 
 class AdminForwarder:
-    """The operator's calls on this node. `leader` returns the owner if it is another node."""
+    """The operator's calls on this node. `leader` returns the leader if it is another node."""
 
     def __init__(self, services: NodeServices, leader: Callable[[], Node | None]) -> None:
         self._services, self._leader = services, leader
         self.local_handler: AdminHandler | None = None
-        """Answers calls while this node is the owner."""
+        """Handles requests while this node is the leader."""
         services.register_handler(SERVICE, self._handle_forwarded)
 
     async def handle(self, raw: bytes, uid: int) -> bytes:
-        """Return the owner's answer to a call of the system's user `uid`."""
+        """Return the leader's response to a request from the Unix user `uid`."""
         now = asyncio.get_running_loop().time
         deadline = now() + LEADER_TIMEOUT_S
         while now() < deadline:
@@ -43,14 +43,14 @@ class AdminForwarder:
         return _error("This node cannot reach the leader. Run `hearth doctor cluster`.")
 
     async def _forward(self, leader: Node, raw: bytes, uid: int) -> bytes:
-        """Return the answer of another node, or nothing if it has not run the call."""
-        with suppress(msgspec.DecodeError, UnicodeError):  # The owner explains the error.
+        """Return the leader's response, or empty bytes if it did not run the request."""
+        with suppress(msgspec.DecodeError, UnicodeError):  # The leader explains the error.
             if msgspec.json.decode(raw, type=AdminRequest).operation in LEADER_DISK_OPERATIONS:
                 return _error(f"This command writes to the leader's disk. Run it on {leader.name}.")
         request = asyncio.ensure_future(
             self._services.request(leader.address, SERVICE, uid.to_bytes(4) + raw)
         )
-        # A call can take long, but an owner that hangs never answers.
+        # Calls can be slow, so there is no timeout. Stop waiting once the leader changes.
         while not request.done() and self._leader() == leader:
             await asyncio.wait((request,), timeout=RETRY_DELAY_S)
         try:

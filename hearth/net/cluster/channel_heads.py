@@ -1,6 +1,6 @@
-"""The heads of channels: the only facts about stored messages that a worker of a cluster keeps.
+"""Channel heads: the only stored message data that a cluster worker caches.
 
-The owner sends them with each snapshot and each change, so workers read no copy of the messages.
+The leader sends them with each snapshot and change, so workers need no replica of the message log.
 """
 
 from collections.abc import Iterable
@@ -20,7 +20,7 @@ class ChannelHead(Struct, array_like=True, gc=False):
 
 
 def channel_head(log: MessageLog, channel_id: int, *, with_pins: bool = True) -> ChannelHead:
-    """Return the head of a channel in the owner's log."""
+    """Return the head of a channel in the leader's log."""
     pins = log.pins_nowait(channel_id) if with_pins else None
     return ChannelHead(channel_id, log.last_id(channel_id), pins)
 
@@ -35,7 +35,7 @@ class ChannelHeadCache:
         self._pins: dict[int, list[tuple[int, int]]] = {}
 
     def update_heads(self, heads: Iterable[ChannelHead]) -> None:
-        """Keep what the owner has sent."""
+        """Store the heads sent by the leader."""
         for head in heads:
             self._last_ids[head.channel_id] = head.last_id
             if head.pins:

@@ -1,6 +1,6 @@
-"""Links: connections between two nodes for calls and commits, with TLS on both sides.
+"""Mutual TLS connections between nodes.
 
-Any protocol runs over them unchanged, such as `Wire` of `net/workers/connection.py`.
+Any asyncio protocol runs over them unchanged, such as `RpcConnection`.
 """
 
 import asyncio
@@ -21,13 +21,13 @@ P = TypeVar("P", bound=asyncio.Protocol)
 logger = logging.getLogger(__name__)
 
 BACKLOG = 1024
-"""Maximum links that wait to be accepted."""
+"""Maximum connections that wait to be accepted."""
 
 RETRY_DELAY_S = 1.0
-"""Pause after a link could not be accepted."""
+"""Delay after a failed accept."""
 
 CONNECT_TIMEOUT_S = 3.0
-"""Time to connect, and again to prove the key."""
+"""Timeout for connecting, and again for the TLS handshake."""
 
 _KEEPALIVE_OPTIONS = {
     "TCP_KEEPIDLE": 1,
@@ -35,7 +35,7 @@ _KEEPALIVE_OPTIONS = {
     "TCP_KEEPCNT": 3,
     "TCP_USER_TIMEOUT": 3000,
 }
-"""A link ends within 4 s if the other machine is gone. Not every system has all of these."""
+"""Detects a dead peer within 4 s. Some systems lack some of these options."""
 
 
 def _create_socket(address: NodeAddress) -> socket.socket:
@@ -51,10 +51,10 @@ def _create_socket(address: NodeAddress) -> socket.socket:
 
 
 class NodeListener:
-    """Accepts links of nodes with the same key. `factory` returns the protocol of a new link.
+    """Accepts connections from nodes with the cluster key. `factory` creates their protocols.
 
-    The event loop's own server accepts one connection in each step. All workers come to a new
-    owner at once, and the first ones would keep it too busy for the others.
+    The event loop's own server accepts one connection per iteration. All workers connect to a new
+    leader at once, and the first ones would starve the rest.
     """
 
     def __init__(
@@ -74,7 +74,7 @@ class NodeListener:
         self._start_accepting()
 
     def close(self) -> None:
-        """Accept no more links. Open ones stay."""
+        """Accept no more connections. Open ones stay."""
         if self._socket.fileno() >= 0:
             self._loop.remove_reader(self._socket.fileno())
             self._socket.close()
@@ -102,8 +102,8 @@ class NodeListener:
 
 
 async def connect_node(address: NodeAddress, key: ClusterKey, factory: Callable[[], P]) -> P:
-    """Connect to a node, and return the protocol of the link. Raises OSError."""
-    # uvloop logs an error for a handshake that is cancelled, so it ends by itself.
+    """Connect to a node, and return the protocol of the connection. Raises OSError."""
+    # uvloop logs an error if a handshake is canceled, so let it finish.
     opening = asyncio.ensure_future(_open(address, key, factory))
     try:
         return (await asyncio.shield(opening))[1]

@@ -1,7 +1,4 @@
-"""Keeps every slot of a cluster with a running node, and tells this process what it owns.
-
-`hearth/server/cluster/agent.py` uses it, and `docs/decisions/0049-nodes.md` explains it.
-"""
+"""Leader election: keeps each slot assigned to a running node, and reports changes."""
 
 import asyncio
 import logging
@@ -21,13 +18,13 @@ from hearth.util.tasks import BackgroundTasks
 logger = logging.getLogger(__name__)
 
 LOOK_S = 0.4
-"""Average time between two looks at the slots."""
+"""Average Interval between looks at the slots."""
 
 LOST_S = 0.1
-"""Average time between two looks at the lease of this node."""
+"""Average Interval between looks at the lease of this node."""
 
 CARE_S = 1.0
-"""Average time between two looks at the voters."""
+"""Average Interval between looks at the voters."""
 
 GONE_S = 10.0
 """Time after which another node votes instead of one that ended. A restart takes less."""
@@ -37,20 +34,20 @@ LEAVE_S = 2.0
 
 
 class Owner(Struct, frozen=True):
-    """The owner of a slot as this node knows it."""
+    """The leader of a slot as this node knows it."""
 
     slot: int
     epoch: int
     address: NodeAddress | None
-    """The node, or None while the slot has no owner."""
+    """The node, or None while the slot has no leader."""
     here: bool
-    """Whether this node is the owner."""
+    """Whether this node is the leader."""
 
 
 class Ownership:
     """The slots of this node and of all others.
 
-    `node` is a member already. `changed` is called when a slot gets another owner, and also when
+    `node` is a member already. `changed` is called when a slot gets another leader, and also when
     this node loses it. Then this process must stop at once to change the slot's aggregates. While
     `ready` returns False, this node takes no slot.
     """
@@ -69,9 +66,9 @@ class Ownership:
         self._rows: dict[int, Place] = {}
         """The last known row of each slot."""
         self.owners: dict[int, Owner] = {}
-        """The owner of each slot, as `changed` told it."""
+        """The leader of each slot, as `changed` told it."""
         self._read_at = now()
-        """When the last look at the rows began that had an answer."""
+        """When the last look at the rows began that had a response."""
         self._seen: dict[NodeAddress, float] = {}
         """When each node ran last."""
         self._since: dict[int, float] = {}
@@ -111,7 +108,7 @@ class Ownership:
         for slot in self._rows:
             epoch = self._lease.release(now(), slot)
             if epoch is not None:
-                # If the database does not answer, others take the slot after 3 s.
+                # If the database does not respond, others take the slot after 3 s.
                 with suppress(DatabaseUnavailableError, TimeoutError):
                     async with asyncio.timeout(LEAVE_S):
                         await self._places.release(slot, epoch)
@@ -124,7 +121,7 @@ class Ownership:
             await asyncio.sleep(random.uniform(0.5, 1.5) * s)  # noqa: S311
 
     async def _look(self, lease: Lease) -> None:
-        """Read the slots, and ask whether the leases of their owners are over."""
+        """Read the slots, and ask whether the leases of their leaders are over."""
         began = now()
         voters, places = await self._places.read()
         self._read_at = began
@@ -145,8 +142,8 @@ class Ownership:
             self._tell(lease, self._rows[owner.slot])
 
     async def _care(self, lease: Lease) -> None:
-        """Let the owner of a slot find better voters."""
-        present = self._present(lease)  # Every node looks, because each can be the next owner.
+        """Let the leader of a slot find better voters."""
+        present = self._present(lease)  # Every node looks, because each can be the next leader.
         if lease.epoch(now(), 0) is not None and better(lease.voters, present):
             self._node.request_vote(Wish.SETTLE)
 
@@ -155,7 +152,7 @@ class Ownership:
         return 0 if known is None else known.epoch
 
     def _tell(self, lease: Lease, place: Place) -> None:
-        """Tell the owner of a slot if it has changed."""
+        """Tell the leader of a slot if it has changed."""
         here = lease.epoch(now(), place.slot) == place.epoch
         is_gone = place.holder == 0 or (place.owner == self._node.address and not here)
         address = None if is_gone else place.owner

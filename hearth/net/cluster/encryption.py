@@ -1,7 +1,4 @@
-"""The key of a cluster. Only nodes that have it understand each other.
-
-`LocalNode` in `node.py` and the links between nodes use it.
-"""
+"""Encrypts and authenticates traffic between nodes with the cluster key."""
 
 import hashlib
 import os
@@ -20,29 +17,29 @@ from hearth.core.encryption import NONCE_BYTES, keyed_hash, seal, unseal
 SENDER_BYTES, TIMESTAMP_BYTES = 16, 8
 
 HEADER_BYTES = SENDER_BYTES + TIMESTAMP_BYTES
-"""Length of the readable part of a datagram: a random number of the sender, and a timestamp."""
+"""Length of a datagram's plaintext header: a random sender ID and a timestamp."""
 
 MAX_CLOCK_SKEW_S = 30.0
-"""Maximum difference between the clocks of two nodes. Older datagrams could be repeated ones."""
+"""Maximum clock skew between nodes. Older datagrams could be replays."""
 
 REPLAY_WINDOW_S = 4.0
-"""Datagrams that are overtaken by more than this are dropped."""
+"""Datagrams reordered by more than this are dropped."""
 
 MAX_SENDERS = 1000
 """Maximum senders whose last datagrams are remembered."""
 
 
 class ClusterKey:
-    """The keys for datagrams and links, derived from the cluster's `secret`.
+    """Datagram and TLS keys, derived from the cluster's `secret`.
 
-    Deriving is slow on purpose, so that nobody can guess a short secret: call this in a thread.
+    Derivation is deliberately slow to resist brute force, so run it in a thread.
     """
 
     def __init__(self, secret: str) -> None:
         self._key = hashlib.scrypt(secret.encode(), salt=b"hearth cluster", n=1 << 14, r=8, p=1)
         private = Ed25519PrivateKey.from_private_bytes(keyed_hash(self._key, "links", b"")[:32])
         name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, "node")])
-        # All nodes make the same certificate, and trust no other one.
+        # All nodes derive the same certificate, and trust no other.
         self._certificate = (
             x509.CertificateBuilder()
             .subject_name(name)
@@ -61,7 +58,7 @@ class ClusterKey:
         return ChaCha20Poly1305(keyed_hash(self._key, "datagrams", sender))
 
     def seal(self, plaintext: bytes) -> bytes:
-        """Return `plaintext` encrypted, for a place where all nodes can read it."""
+        """Encrypt `plaintext` for shared storage."""
         return seal(self._key, "shared", plaintext, os.urandom(NONCE_BYTES))
 
     def unseal(self, sealed: bytes) -> bytes | None:
@@ -69,16 +66,13 @@ class ClusterKey:
         return unseal(self._key, "shared", sealed)
 
     def tls_context(self, side: int) -> ssl.SSLContext:
-        """Return the settings of a link. `side` is `PROTOCOL_TLS_SERVER` or `PROTOCOL_TLS_CLIENT`.
-
-        Each side proves that it has the key before the other one sends anything.
-        """
+        """Return a mutual TLS context. `side` is `PROTOCOL_TLS_SERVER` or `PROTOCOL_TLS_CLIENT`."""
         context = ssl.SSLContext(side)
         context.minimum_version = ssl.TLSVersion.TLSv1_3
         context.check_hostname = False
         context.verify_mode = ssl.CERT_REQUIRED
         context.load_verify_locations(cadata=self._certificate.decode())
-        # Only files can be loaded. These exist in memory, so no disk ever has the private key.
+        # `ssl` only loads files. Pipes keep the private key off the disk.
         certificate, private = _to_pipe(self._certificate), _to_pipe(self._private)
         try:
             context.load_cert_chain(f"/dev/fd/{certificate}", f"/dev/fd/{private}")
@@ -97,7 +91,7 @@ def _to_pipe(data: bytes) -> int:
 
 
 class DatagramEncryptor:
-    """Encrypts the datagrams of one sender. `sender` are 16 random bytes."""
+    """Encrypts one sender's datagrams. `sender` is 16 random bytes."""
 
     def __init__(self, key: ClusterKey, sender: bytes) -> None:
         self._key = key
@@ -107,17 +101,18 @@ class DatagramEncryptor:
     def seal(self, wall: float, plaintext: bytes) -> bytes:
         """Return a datagram. `wall` is the Unix time."""
         if wall < self._stamp / 1e6 - REPLAY_WINDOW_S:
-            # The clock was set back. As a new sender, this node need not wait until then.
+            # The clock was set back. A new sender ID avoids waiting for it to catch up.
             self._sender, self._stamp = os.urandom(SENDER_BYTES), 0
             self._cipher = self._key.cipher(self._sender)
-        self._stamp = max(self._stamp + 1, int(wall * 1e6))  # Never used twice, as ciphers demand.
+        # It is the nonce, so it must not repeat.
+        self._stamp = max(self._stamp + 1, int(wall * 1e6))
         stamp = self._stamp.to_bytes(TIMESTAMP_BYTES)
         header = self._sender + stamp
         return header + self._cipher.encrypt(bytes(4) + stamp, plaintext, header)
 
 
 class _SenderState:
-    """The last datagrams of one sender."""
+    """One sender's cipher and replay window."""
 
     __slots__ = ("cipher", "newest", "stamps")
 
@@ -134,12 +129,12 @@ class _SenderState:
             del self.stamps[oldest]
 
     def is_late(self, stamp: int) -> bool:
-        """Return whether a datagram is so old that nobody remembers whether it came already."""
+        """Return whether a timestamp is older than the replay window."""
         return stamp < self.newest - REPLAY_WINDOW_S * 1e6
 
 
 class DatagramDecryptor:
-    """Decrypts datagrams, and drops those that are forged, repeated or old."""
+    """Decrypts datagrams, and drops forged, replayed and expired ones."""
 
     def __init__(self, key: ClusterKey) -> None:
         self._key = key
@@ -166,7 +161,7 @@ class DatagramDecryptor:
         if abs(ahead_s := stamp / 1e6 - wall) > MAX_CLOCK_SKEW_S:
             raise ClockSkewError(ahead_s)
         self._senders.pop(sender, None)
-        self._senders[sender] = state  # The sender that was silent for longest stands first.
+        self._senders[sender] = state  # Reinserting keeps the dict in LRU order.
         if len(self._senders) > MAX_SENDERS:
             del self._senders[next(iter(self._senders))]
         state.record(stamp)

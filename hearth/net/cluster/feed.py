@@ -1,6 +1,6 @@
-"""The commits of a cluster's owner, in order. A worker that was away gets those that it missed.
+"""The commits of a cluster's leader, in order. A worker that was away gets those that it missed.
 
-Most events of a guild go only to the workers that have a copy of it (decision 0127).
+Most events of a guild go only to the workers that have a replica of it.
 """
 
 import time
@@ -26,7 +26,7 @@ KEPT_S, KEPT_BYTES = 60.0, 32 << 20
 """Maximum age and size of the frames that are kept for workers that were away."""
 
 FEW, WRITE_S = 8, 0.0005
-"""Each worker above this number adds this time between two writes of events to one worker."""
+"""Each worker above this number adds this Interval between writes of events to one worker."""
 
 ALL = 0
 """In place of an aggregate's key: the frame concerns all workers."""
@@ -41,13 +41,13 @@ class Position(Struct, array_like=True):
 
     epoch: int
     frames: int
-    """The number of frames from the owner of this epoch."""
+    """The number of frames from the leader of this epoch."""
     row: int
-    """The last row of the message log's journal. Rows continue from one owner to the next."""
+    """The last row of the message log's journal. Rows continue from one leader to the next."""
 
 
 class Logged(Struct, array_like=True):
-    """One batch of the message log. It is one frame, so a worker has all of a row or nothing."""
+    """One message log batch. It is one frame, so a worker has all of a row or nothing."""
 
     row: int
     heads: list[ChannelHead]
@@ -63,7 +63,7 @@ class _Batch(Struct):
 
 
 class Feed(LeaderBus):
-    """The bus of the owner with this `epoch`."""
+    """The bus of the leader with this `epoch`."""
 
     def __init__(self, epoch: int) -> None:
         super().__init__()
@@ -74,14 +74,14 @@ class Feed(LeaderBus):
         self._told: dict[RpcConnection, int] = {}
         """The `Position.frames` of each worker."""
         self._earlier: set[RpcConnection] = set()
-        """Workers of earlier versions, which need every frame."""
+        """Workers of older versions, which need every frame."""
         self._unloaded: dict[RpcConnection, set[int]] = {}
-        """The copies of each worker whose aggregates this owner has not loaded yet."""
+        """The replicas of each worker whose aggregates this leader has not loaded yet."""
         self.log: MessageLog | None = None
         self.aggregates: Mapping[int, Aggregate] = {}
 
     def add(self, connection: RpcConnection, copies: Iterable[int] | None) -> None:
-        """Send later frames to a worker with these copies. Without them, it gets all frames."""
+        """Send later frames to a worker with these replicas. Without them, it gets all frames."""
         self.connections[connection], self._told[connection] = None, self.position.frames
         if copies is None:
             self._earlier.add(connection)
@@ -96,12 +96,12 @@ class Feed(LeaderBus):
         super().follow(aggregate_id, connection)
 
     def unfollow(self, aggregate_id: int, connection: RpcConnection) -> None:
-        """Note that a worker has no copy of an aggregate any more."""
+        """Record that a worker has no replica of an aggregate anymore."""
         self._unloaded.get(connection, set[int]()).discard(aggregate_id)
         super().unfollow(aggregate_id, connection)
 
     def publish_loaded(self, aggregate: Aggregate) -> None:
-        """Let the workers with a copy of an aggregate that was just read compare it, and follow
+        """Let the workers with a replica of an aggregate that was just read compare it, and follow
         it.
         """
         for connection, aggregate_ids in self._unloaded.items():
@@ -116,7 +116,7 @@ class Feed(LeaderBus):
         self._earlier.discard(connection)
 
     def tell_position(self, connection: RpcConnection, linger_s: float = 0.0) -> None:
-        """Let a worker skip the frames that it did not need. The next owner repeats later rows."""
+        """Let a worker skip the frames that it did not need. The next leader repeats later rows."""
         frames = self.position.frames
         if self._told.get(connection, frames) < frames:
             self._told[connection] = frames
@@ -201,7 +201,7 @@ class Feed(LeaderBus):
         if not is_guild or ((commit.save or commit.delete) and not commit.is_presence):
             return ALL
         for event in commit.events:
-            # A log-in at any worker must know of mentions that the owner has not counted yet.
+            # A login at any worker must know of mentions that the leader has not counted yet.
             if event.to == "user" or (type(event) is MessageCreate and event.has_mentions):
                 return ALL
         return commit.aggregate_id

@@ -1,4 +1,4 @@
-"""The line from a worker of any node to the owner of the cluster."""
+"""A cluster worker's connection to the leader."""
 
 import asyncio
 import logging
@@ -35,20 +35,20 @@ _encode = msgspec.msgpack.encode
 _decode = msgspec.msgpack.decode
 
 ISOLATED_STATUS = "another node serves"
-"""The answer of `/readyz` on a node without an owner. Proxies look for this text."""
+"""The response of `/readyz` on a node without a leader. Proxies look for this text."""
 
 ISOLATION_TIMEOUT_S = 15.0
-"""Time without an owner after which a worker sends its clients to other nodes."""
+"""Time without a leader after which a worker sends its clients to other nodes."""
 
 POLL_INTERVAL_S = 1.0
-"""Interval at which a worker asks the owner how it is."""
+"""Interval between health checks of the leader."""
 
 RETRY_DELAY_S = 0.05
-"""Pause after a link was refused."""
+"""Delay after a failed connection attempt."""
 
 
 class ClusterLeaderClient(LeaderClient):
-    """The line of the worker `join_request`. The owner is at `path` if it runs on this node."""
+    """A `LeaderClient` that finds the leader on any node. A local leader listens at `path`."""
 
     def __init__(
         self,
@@ -62,18 +62,18 @@ class ClusterLeaderClient(LeaderClient):
         self.join_request, self.discovery = join_request, discovery
         self.log = RemoteLog(self.read)
         self.isolated = asyncio.Event()
-        """Set while this worker cannot serve, because it is cut off or has no owner for long."""
+        """Set while this worker is partitioned or has been without a leader for too long."""
         self.isolation_hooks: list[Callable[[], None]] = []
         """Called when `isolated` is set."""
         self.on_job: Callable[[RpcConnection, int, bytes], None] = _decline_job
-        """Takes a job of the owner, with the number of its question."""
+        """Receives each job from the leader, with its request ID."""
         self.rules: Callable[[], tuple[str, str] | None] = lambda: None
         """Returns `NodeLoad.rules`, if this worker does jobs."""
         self.lag_s: float | None = None
         self._position: Position | None = None
         self._join_response: WorkerJoinResponse | None = None
         self._epoch = 0
-        """The epoch of the owner that the wire leads to."""
+        """The connected leader's epoch."""
         self._attempt: asyncio.Task[LeaderInfo] | None = None
         self._timer: asyncio.TimerHandle | None = None
         self._unready_reason: str | None = None
@@ -81,7 +81,7 @@ class ClusterLeaderClient(LeaderClient):
         discovery.hooks.append(self._on_view_changed)
 
     async def monitor(self, sessions: Callable[[], int]) -> None:
-        """Ask the owner how it is, and report to the member, until this task is cancelled."""
+        """Poll the leader's health and report the load to the agent, until canceled."""
         now = asyncio.get_running_loop().time
         while True:
             started_at = now()
@@ -96,41 +96,41 @@ class ClusterLeaderClient(LeaderClient):
             await asyncio.sleep(POLL_INTERVAL_S)
 
     async def unready_reason(self) -> str | None:
-        """Return why this node should get no requests. A takeover is no reason: calls wait."""
+        """Return why this node is not ready. It stays ready during a failover, while calls wait."""
         return ISOLATED_STATUS if self.isolated.is_set() else self._unready_reason
 
     async def collect_metrics(self) -> str:
-        """Return the metrics of this node. Without an owner, they are those of this worker."""
+        """Return the metrics of this node. Without a leader, they are those of this worker."""
         if self._connected.is_set():
             with suppress(ApiError):
                 return await super().collect_metrics()
         return self.metrics()
 
     def report_lost_client(self, user_id: int, last_seen: float) -> None:
-        """Tell the owner how long ago a vanished client was heard. Each machine has its clock."""
+        """Report a lost client by age, because monotonic clocks differ between machines."""
         super().report_lost_client(user_id, time.monotonic() - last_seen)
 
     def report_user_left(self, user_id: int) -> None:
-        """Tell the owner that a person has no connection here any more."""
+        """Notify the leader that a user's last connection to this worker has closed."""
         self._connection.send(FrameKind.LEFT, _encode(user_id), linger_s=PRESENCE_LINGER_S)
 
     async def digest(self) -> int:
-        """Return the owner's digest of the sessions that this worker has announced."""
+        """Return the leader's digest of the sessions that this worker has announced."""
         return _decode(
             await self._request(FrameKind.DIGEST, retry=False, timeout_s=STATUS_TIMEOUT_S), type=int
         )
 
     async def unannounced(self, present: Sequence[str]) -> list[str]:
-        """Name all sessions of this worker to the owner; return those that it does not know."""
+        """Send the leader all session IDs, and return those that it doesn't know."""
         response = await self._request(
             FrameKind.PRESENT, _encode(present), retry=False, timeout_s=STATUS_TIMEOUT_S
         )
         return _decode(response, type=list[str])
 
-    # Finding the owner
+    # Finding the leader
 
     async def connect(self) -> None:
-        """Connect to the owner, as soon as there is one."""
+        """Connect to the leader, as soon as there is one."""
         await super().connect()
         if self._timer is not None:
             self._timer.cancel()
@@ -141,7 +141,7 @@ class ClusterLeaderClient(LeaderClient):
             self._flush_buffer()
 
     def gap(self) -> FailoverGap:
-        """Return what happened while this worker had no owner."""
+        """Return what happened while this worker had no leader."""
         response = self._join_response
         assert response is not None
         is_new = self._position is None or self._position.epoch != response.position.epoch
@@ -149,12 +149,12 @@ class ClusterLeaderClient(LeaderClient):
         return FailoverGap(response.told.complete, is_new, missed, response.missed.homes)
 
     def mark_resynced(self) -> None:
-        """Count the frames of the present owner from now on."""
+        """Count the frames of the current leader from now on."""
         if self._join_response is not None:
             self._position = self._join_response.position
 
     async def _handshake(self) -> LeaderInfo:
-        # A node that is stopped never answers, so a new view must be able to end the attempt.
+        # A frozen node never responds, so a new view must be able to cancel the attempt.
         attempt = self._attempt = asyncio.ensure_future(self._join())
         try:
             await asyncio.wait((attempt,))
@@ -199,7 +199,7 @@ class ClusterLeaderClient(LeaderClient):
         return response.told
 
     def _on_view_changed(self) -> None:
-        """Leave an owner that is replaced, or that this node can no longer trust."""
+        """Disconnect if the leader was replaced or this node is partitioned."""
         view = self.discovery.view
         if view.cut_off or view.epoch > self._epoch:
             self._connection.abort()

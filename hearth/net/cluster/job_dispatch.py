@@ -1,4 +1,4 @@
-"""The owner's side of jobs: chooses a node for each, and gives up on nodes that do not answer."""
+"""The leader's side of jobs: chooses a node for each, and gives up on nodes that do not respond."""
 
 import asyncio
 import logging
@@ -24,14 +24,14 @@ from hearth.net.workers.connection import FrameKind, PeerClosedError, RpcConnect
 logger = logging.getLogger(__name__)
 
 FIND_S, PREVIEW_S, PUSH_S = 2.0, 30.0, 25.0
-"""Time for another node to do a job. Then the owner does it too."""
+"""Time for another node to do a job. Then the leader does it too."""
 
 PAUSE_S = 2.0
 """Time for which a node gets no jobs of a kind that it has declined."""
 
 
 class Rules(Struct):
-    """The facts by which a node checks that it would do a job as the owner does."""
+    """The facts by which a node checks that it would do a job as the leader does."""
 
     search: int
     """The format of the search index."""
@@ -49,7 +49,7 @@ class _Helper(Struct, eq=False):
     pages: asyncio.Semaphore = field(
         default_factory=lambda: asyncio.Semaphore(MAX_CONCURRENT_FETCHES)
     )
-    """Lets further pages wait in the owner, so that waiting does not count as being late."""
+    """Lets additional pages wait in the leader, so that waiting does not count as being late."""
 
     def accepts(self, kind: type[Job]) -> bool:
         """Return whether the worker gets jobs of this kind now."""
@@ -92,7 +92,6 @@ class NodeHelpers(JobDispatcher):
         self._helpers: dict[RpcConnection, _Helper] = {}
 
     def node_count(self) -> int:
-        """See the port."""
         return len({helper.name for helper in self._helpers.values()}) or 1
 
     def add(self, name: str, wire: RpcConnection) -> None:
@@ -104,12 +103,11 @@ class NodeHelpers(JobDispatcher):
         self._helpers.pop(wire, None)
 
     async def find(self, wanted: SearchCriteria, row: int, user_id: int) -> SearchHits:
-        """See the port. A person's pages of results all come from one index."""
+        """A user's pages of results all come from one index."""
         job = Find(wanted, self._rules.search, row, self._confirmed())
         return await self._choose(Find, user_id).ask(job, FIND_S, SearchHits)
 
     async def preview(self, url: str) -> LinkPreview | None:
-        """See the port."""
         helper = self._choose(ReadPage, url)
         async with helper.pages:
             return await helper.ask(
@@ -117,12 +115,11 @@ class NodeHelpers(JobDispatcher):
             )
 
     async def send(self, device: Device, notification: Notification) -> DeliveryResult:
-        """See the port. One node has all devices of a person, because it counts their requests."""
+        """One node has all devices of a user, because it counts their requests."""
         job = Push(device, notification, self._rules.push, time.time())
         return await self._choose(Push, device.user_id).ask(job, PUSH_S, DeliveryResult)
 
     async def clear_search(self) -> None:
-        """See the port."""
 
         async def clear(helper: _Helper) -> None:
             with suppress(NoJobWorkerError):

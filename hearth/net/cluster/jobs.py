@@ -1,4 +1,4 @@
-"""The jobs that the owner hands to other nodes, as they travel over a wire (decision 0125).
+"""The jobs that the leader hands to other nodes, as they travel over a connection.
 
 An empty answer declines the job. `Kind.FAILED` means that the node has tried it in vain.
 """
@@ -24,14 +24,14 @@ class _Job(Struct, gc=False, forbid_unknown_fields=True):
 class Find(_Job, tag="search"):
     """Search an index of this `format` that has the journal up to `row`.
 
-    The answer is `SearchHits`.
+    The response is `SearchHits`.
     """
 
     wanted: SearchCriteria
     format: int
     row: int
     confirmed: tuple[int, int]
-    """The number and the time of the last change that the owner has stored in Cassandra."""
+    """The number and the time of the last change that the leader has stored in Cassandra."""
 
 
 class ClearSearch(_Job, tag="clear_search"):
@@ -39,22 +39,22 @@ class ClearSearch(_Job, tag="clear_search"):
 
 
 class ReadPage(_Job, tag="preview"):
-    """Read a page. The answer is a `LinkPreview`, or None."""
+    """Read a page. The response is a `LinkPreview`, or None."""
 
     url: str
     rules: bytes
-    """A hash of the owner's settings for previews. A node with other settings declines."""
+    """A hash of the leader's settings for previews. A node with other settings declines."""
 
 
 class Push(_Job, tag="push"):
-    """Send a notification. The answer is `Sent`."""
+    """Send a notification. The response is `Sent`."""
 
     device: Device
     notice: Notification
     rules: bytes
-    """A hash of the owner's settings for notifications."""
+    """A hash of the leader's settings for notifications."""
     asked_at: float
-    """The owner's Unix time. A node that was frozen must not replace newer notifications."""
+    """The leader's Unix time. A node that was frozen must not replace newer notifications."""
 
 
 Job = Find | ClearSearch | ReadPage | Push

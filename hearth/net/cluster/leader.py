@@ -1,4 +1,4 @@
-"""The owner of a cluster: serves the workers of all nodes, which come and go at any time."""
+"""The cluster leader. It serves the workers of all nodes, which join and leave at any time."""
 
 import asyncio
 import logging
@@ -36,23 +36,23 @@ _encode = msgspec.msgpack.encode
 _decode = msgspec.msgpack.decode
 
 SERVICE = "workers"
-"""The name of the service at which workers reach the owner."""
+"""The name of the service at which workers reach the leader."""
 
 JOIN_GRACE_S = 2.0
-"""Time in which all workers find a new owner. Until they have, a missing session can appear."""
+"""Time for all workers to find a new leader. Until then, a missing session may turn up."""
 
 SESSION_HANDOVER_TIMEOUT_S = 20.0
-"""Time for which an owner that ends waits for workers that give their sessions away."""
+"""How long a stopping leader waits for workers to hand over their sessions."""
 
 REJOIN_GRACE_S = 1.0
-"""Time for a worker to connect again with its sessions, after a stall has cost it its wire."""
+"""Time for a worker to reconnect with its sessions, after a stall has cost it its connection."""
 
 POLL_INTERVAL_S = 0.03
-"""Interval at which a search for a session checks whether a call waits for a node that hangs."""
+"""How often a session lookup checks whether a hung node is blocking a voice call."""
 
 
 class WorkerJoinRequest(Struct, frozen=True):
-    """A worker that connects to the owner, and its node."""
+    """Identifies a connecting worker and its node."""
 
     name: str
     address: NodeAddress
@@ -61,25 +61,25 @@ class WorkerJoinRequest(Struct, frozen=True):
     number: int
     """The number of the worker on its node."""
     migrations: int
-    """The number of migrations that the metadata must have for this worker."""
+    """The schema version that this worker requires, as a migration count."""
     position: Position | None = None
-    """The part of the feed that the worker has. None for a new worker."""
+    """The worker's position in the feed. None for a new worker."""
     calls: tuple[str, ...] = ()
     """The operations that the worker calls by itself."""
     helps: bool = False
-    """Whether the worker does jobs for an owner on another node."""
+    """Whether the worker does jobs for a leader on another node."""
     copies: frozenset[int] | None = None
-    """The aggregates of which the worker has copies. Earlier versions do not tell."""
+    """The aggregates that the worker replicates. Older versions omit this."""
     crew: int = 0
-    """The number of workers on its node. Earlier versions do not tell."""
+    """The number of workers on its node. Older versions omit this."""
     place: int = 0
-    """Its place among them. A worker and its successor have the same one."""
+    """The worker's slot, which it shares with its successor."""
     replaces: bool = False
-    """Whether another worker had this place at its start."""
+    """Whether another worker held this slot when it started."""
 
 
 class WorkerJoinResponse(Struct):
-    """The owner's answer to `WorkerJoinRequest`."""
+    """The leader's response to `WorkerJoinRequest`."""
 
     told: LeaderInfo
     position: Position
@@ -88,12 +88,12 @@ class WorkerJoinResponse(Struct):
 
 
 def session_digest(session_id: str) -> int:
-    """Return the part of a session in a digest. Parts are joined by XOR."""
+    """Return a session's contribution to a digest. Contributions are XORed."""
     return int(session_id[:15], 16)
 
 
 class ClusterLeader(Leader):
-    """The owner on the node at `address`.
+    """The leader on the node at `address`.
 
     `healthy_nodes` returns the nodes that have not failed.
     """
@@ -133,23 +133,23 @@ class ClusterLeader(Leader):
         self._digests: dict[RpcConnection, int] = {}
         """The digest of the sessions that each worker has announced."""
         self._disconnected_at = WeakKeyDictionary[RpcConnection, float]()
-        """When each wire has ended, in monotonic seconds."""
+        """When each connection has ended, in monotonic seconds."""
         self._closed: set[str] = set()
         """Announced sessions whose connection has closed."""
         runtime.receivers.append(self._send_heads)
 
     def start_serving(self) -> None:
-        """Answer workers from now on."""
+        """Start serving workers."""
         self._started_at = self._runtime.clock.now()
         super().start_serving()
 
     def stop(self) -> None:
-        """Do nothing: if this node stops, the workers continue with the next owner."""
+        """Do nothing: if this node stops, the workers continue with the next leader."""
 
     async def drain(self) -> None:
-        """Let all workers finish their requests, and accept no new ones.
+        """Let workers finish their requests, and accept no new ones.
 
-        Workers that end can first give their sessions away. Perhaps no other owner follows.
+        Stopping workers hand over their sessions first, because there may be no next leader.
         """
         await self._wait_until(
             lambda: self._connections.keys().isdisjoint(self._leaving), SESSION_HANDOVER_TIMEOUT_S
@@ -208,7 +208,7 @@ class ClusterLeader(Leader):
     async def _handle_join(
         self, connection: RpcConnection, worker: WorkerJoinRequest
     ) -> WorkerJoinResponse | None:
-        """Send a worker what it has missed. Return None if it needs an owner of a newer version."""
+        """Send a worker what it has missed. Return None if it needs a leader of a newer version."""
         await self._serving.wait()
         if worker.migrations > self._migrations or not OPERATIONS.keys() >= {*worker.calls}:
             return None
@@ -245,7 +245,7 @@ class ClusterLeader(Leader):
         super()._follow(connection, aggregate_id, snapshot)
         self._feed.tell_position(
             connection
-        )  # The next owner must not repeat older messages of the aggregate.
+        )  # The next leader must not repeat older messages of the aggregate.
         self._write_heads(connection, (*snapshot.channels, *snapshot.threads, *snapshot.archived))
 
     def _write_heads(self, connection: RpcConnection, channel_ids: Iterable[int]) -> None:
@@ -291,7 +291,7 @@ class ClusterLeader(Leader):
         return await self._search(session_id, requester)
 
     def _have_all_joined(self) -> bool:
-        """Return whether all workers have found this owner, except those of failed nodes."""
+        """Return whether all workers have found this leader, except those of failed nodes."""
         # A successor that has just started has no sessions, and its predecessor may still come.
         workers = [w for w in self.workers.values() if w.position is not None or not w.replaces]
         joined = Counter(address for address, _ in {(w.address, w.place) for w in workers})
@@ -299,7 +299,7 @@ class ClusterLeader(Leader):
         return complete >= {self._address, *self._healthy_nodes()}
 
     async def _search(self, session_id: str, requester: RpcConnection | None) -> bytes:
-        """Ask the workers for a session. End a search that blocks a call (decision 0120)."""
+        """Look for a session in all workers. Give up if the lookup blocks a voice call."""
         search = asyncio.ensure_future(super()._find(session_id, requester))
         try:
             while True:
@@ -352,7 +352,7 @@ class ClusterLeader(Leader):
             self._runtime.activity.on_connect(location[0])
 
     def _handle_user_left(self, connection: RpcConnection, user_id: int) -> None:
-        """Note that a person has left, unless another worker has a connection."""
+        """Record that a user has left, unless another worker has a connection."""
         ids = {presence.session_id for presence in self._runtime.user_aggregate(user_id).presences}
         self._closed |= {each for each in ids if self._sessions.get(each) == (user_id, connection)}
         if ids <= self._closed:

@@ -1,6 +1,6 @@
-"""The connection inside a node: its member tells the workers where the owner is.
+"""Leader discovery within a node: the agent notifies its workers of the leader's address.
 
-The member also answers their jobs for its search index.
+Workers use the same connection to pass search jobs to the agent.
 """
 
 import asyncio
@@ -22,22 +22,22 @@ from hearth.util.tasks import BackgroundTasks
 P = TypeVar("P", bound=asyncio.Protocol)
 
 AGENT_SOCKET = "node.sock"
-"""Name of the socket in the data directory where the workers of a node reach its member."""
+"""The agent's socket in the data directory."""
 
 RETRY_DELAY_S = 0.05
 
 
 class ClusterView(Struct, frozen=True):
-    """The cluster as the member of a node sees it."""
+    """The cluster as a node's agent sees it."""
 
     owner: NodeAddress | None = None
     epoch: int = 0
     cut_off: bool = False
-    """Whether this node reaches no majority of the nodes that vote."""
+    """Whether this node has lost its quorum."""
     searches: bool = False
-    """Whether the member takes jobs for its search index."""
+    """Whether the agent accepts search jobs."""
     in_doubt: bool = False
-    """Whether this node will be cut off soon, unless the nodes that vote answer again."""
+    """Whether this node is about to lose its quorum."""
 
 
 class WorkerLoad(Struct, frozen=True):
@@ -45,13 +45,13 @@ class WorkerLoad(Struct, frozen=True):
 
     sessions: int = 0
     lag_s: float | None = None
-    """The time that the owner's last answer took, behind all events. None without an owner."""
+    """The latest round-trip time to the leader, queued behind events. None without a leader."""
     rules: tuple[str, str] | None = None
     """`NodeLoad.rules`, if this worker does jobs."""
 
 
 class DiscoveryServer:
-    """The member's side: the workers that are connected at `path`. `run_job` answers their jobs."""
+    """The agent's side. It listens at `path`, and passes workers' jobs to `run_job`."""
 
     def __init__(self, path: Path, run_job: Callable[[bytes], Awaitable[bytes]]) -> None:
         self._path, self._run_job = path, run_job
@@ -61,19 +61,17 @@ class DiscoveryServer:
         self.loads: dict[RpcConnection, WorkerLoad] = {}
 
     async def open(self) -> None:
-        """Accept workers."""
         self._server = await listen_unix(
             self._path, lambda: RpcConnection(self._on_frame, self._on_close)
         )
 
     def close(self) -> None:
-        """Accept no more workers."""
         if self._server is not None:
             self._server.close()
             unlink_socket(self._path)
 
     def publish(self, view: ClusterView) -> None:
-        """Send a view that has changed, at once: this process may end right afterwards."""
+        """Send a changed view immediately, because this process may be about to exit."""
         if view != self.view:
             self.view = view
             for connection in self.loads:
@@ -102,7 +100,7 @@ class DiscoveryServer:
 
 
 class DiscoveryClient:
-    """A worker's side, on the node `name`. The last view stays while the member starts again."""
+    """A worker's side, on the node `name`. It keeps the last view while the agent restarts."""
 
     def __init__(self, path: Path, name: str, key: ClusterKey) -> None:
         self._path, self._name, self._key = path, name, key
@@ -114,7 +112,7 @@ class DiscoveryClient:
         """Called after each new view."""
 
     async def run(self) -> None:
-        """Stay connected to the member until this task is cancelled."""
+        """Stay connected to the agent until canceled."""
         loop, closed = asyncio.get_running_loop(), asyncio.Event()
         while True:
             with suppress(OSError):
@@ -131,19 +129,19 @@ class DiscoveryClient:
             await asyncio.sleep(RETRY_DELAY_S)
 
     def report(self, load: WorkerLoad) -> None:
-        """Tell the member how this worker is."""
+        """Report this worker's load to the agent."""
         if self._wire is not None:
             self._wire.send(FrameKind.LOAD, msgspec.msgpack.encode(load))
 
     async def run_job(self, job: bytes) -> bytes:
-        """Return the member's answer to a job, or nothing."""
+        """Return the agent's result for a job, or empty bytes."""
         if self._wire is not None and self.view.searches:
             with suppress(PeerClosedError):
                 return await self._wire.request(FrameKind.JOB, job)
         return b""
 
     async def connect(self, address: NodeAddress, service: str, factory: Callable[[], P]) -> P:
-        """Open a link to a service of any node; return its protocol. Raises OSError."""
+        """Open a connection to a service of any node; return its protocol. Raises OSError."""
         return await connect_service(address, self._key, service, self._name, factory)
 
     def _on_frame(

@@ -1,7 +1,4 @@
-"""This process as a node of a cluster: sends and receives the datagrams of gossip and leases.
-
-`hearth/server/cluster/agent.py` uses it, and `docs/decisions/0049-nodes.md` explains it.
-"""
+"""The UDP transport for the gossip and lease state machines."""
 
 import asyncio
 import logging
@@ -33,26 +30,26 @@ _encode = msgspec.msgpack.encode
 _decoder = msgspec.msgpack.Decoder(ClusterDatagram)
 
 WARNING_INTERVAL_S = 60.0
-"""Time between two warnings about other clocks."""
+"""Interval between clock skew warnings."""
 
 
 class JoinError(Exception):
-    """Another node keeps this one out of the cluster. The text says which one, and what to do."""
+    """This node conflicts with another. The message names that node and the fix."""
 
 
 def now() -> float:
-    """Return seconds that never go back, and that also pass while the machine sleeps."""
+    """Return monotonic seconds, including time that the machine was suspended."""
     clock = getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC)
     return time.clock_gettime(clock)
 
 
 def new_node_id() -> int:
-    """Return the ID of a node that starts now: later ones are greater."""
+    """Return a new node ID. IDs increase with the start time."""
     return int(time.time() * 1000) << 20 | secrets.randbits(20)
 
 
 def describe_conflict(me: Node, other: Node) -> str:
-    """Return why a node cannot be a member because of another one, and what to do."""
+    """Describe why `me` cannot join because of `other`, and how to fix it."""
     address = f"{other.address.host}:{other.address.port}"
     if not me.is_compatible(other):
         return (
@@ -67,10 +64,10 @@ def describe_conflict(me: Node, other: Node) -> str:
 
 
 class LocalNode(asyncio.DatagramProtocol):
-    """This process in its cluster. Nodes with another `key` do not exist for it.
+    """This process's cluster endpoint. It ignores nodes with a different `key`.
 
-    `on_report` is called with each new report about another node. `on_evicted` is called if this
-    node must end, with the reason.
+    `on_report` receives each update about a peer. `on_evicted` receives the reason if this node
+    must exit.
     """
 
     def __init__(
@@ -102,9 +99,9 @@ class LocalNode(asyncio.DatagramProtocol):
         return self.gossip.me.address
 
     async def join(self, address: NodeAddress, seeds: Sequence[NodeAddress]) -> None:
-        """Become a member, with datagrams at `address`. Some of the `seeds` should run already.
+        """Bind to `address` and join the cluster through any running node in `seeds`.
 
-        Raises `JoinError` and OSError. Cancelling ends the attempt.
+        Raises `JoinError` or OSError. Canceling aborts the attempt.
         """
         loop = asyncio.get_running_loop()
         kind = socket.AF_INET6 if ":" in address.host else socket.AF_INET
@@ -121,7 +118,7 @@ class LocalNode(asyncio.DatagramProtocol):
             raise
 
     def start_lease(self, voters: Voters) -> Lease:
-        """Begin to ask for a lease, and return it."""
+        """Start acquiring a lease, and return it."""
         self.lease = Lease(voters, now(), lambda: secrets.randbits(62))
         self._tick()
         return self.lease
@@ -132,13 +129,13 @@ class LocalNode(asyncio.DatagramProtocol):
         self._send(self.lease.ask(now(), motion, holder))
 
     def leave(self) -> None:
-        """End in order: tell other nodes, and close the socket."""
+        """Notify peers of a graceful exit, and close the socket."""
         if self.gossip is not None and self.gossip.joined:
             self._send(self.gossip.leave())
         self.close()
 
     def close(self) -> None:
-        """Close the socket without a goodbye. Others notice after a few seconds."""
+        """Close the socket without notifying peers. They notice after a few seconds."""
         if self._timer is not None:
             self._timer.cancel()
         if self._transport is not None:
@@ -146,7 +143,7 @@ class LocalNode(asyncio.DatagramProtocol):
         self._transport = None
 
     def _tick(self) -> None:
-        """Do what is due, and return in time for the next step."""
+        """Run due timers, and schedule the next tick."""
         if self._transport is None or self.gossip is None:
             return
         if self._timer is not None:
@@ -161,7 +158,7 @@ class LocalNode(asyncio.DatagramProtocol):
         self._timer = loop.call_later(max(0.0, due - now()), self._tick)
 
     def _check_membership(self) -> None:
-        """Notice that this node became a member, or cannot be one."""
+        """Complete or fail the join, or report an eviction."""
         gossip, joined = self.gossip, self._joined
         assert gossip is not None
         assert joined is not None
@@ -186,11 +183,10 @@ class LocalNode(asyncio.DatagramProtocol):
                 self._transport.sendto(data, tuple(target))
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        """Keep the transport."""
         self._transport = cast(asyncio.DatagramTransport, transport)
 
     def error_received(self, exc: Exception) -> None:
-        """Ignore errors of the network: gossip notices which nodes do not answer."""
+        """Ignore network errors, because gossip detects unreachable nodes."""
 
     def datagram_received(self, data: bytes, addr: tuple[str, int]) -> None:
         """Handle a datagram of a node with the same key, and nothing else."""

@@ -1,4 +1,4 @@
-"""Repairs presences whose announcement did not reach the owner of the cluster."""
+"""Repairs presences whose announcement did not reach the leader of the cluster."""
 
 import asyncio
 import logging
@@ -14,11 +14,11 @@ from hearth.net.workers.resync import announce_sessions
 logger = logging.getLogger(__name__)
 
 DIGEST_S = 10.0
-"""Interval at which a worker compares its sessions with those that the owner shows as online."""
+"""Interval at which a worker compares its sessions with those that the leader shows as online."""
 
 
 async def keep_presences(gateway: Gateway, line: ClusterLeaderClient) -> None:
-    """Repair presences until this task is cancelled."""
+    """Repair presences until this task is canceled."""
     while True:
         await asyncio.sleep(DIGEST_S)
         if line.has_announced:
@@ -27,7 +27,7 @@ async def keep_presences(gateway: Gateway, line: ClusterLeaderClient) -> None:
 
 
 async def repair(gateway: Gateway, line: ClusterLeaderClient) -> None:
-    """Compare one digest with the owner, and all sessions only if it differs."""
+    """Compare one digest with the leader, and all sessions only if it differs."""
     if reduce(int.__xor__, map(session_digest, await _present(gateway)), 0) != await line.digest():
         missing = await line.unannounced(await _present(gateway))
         logger.info("presences compared missing=%d", len(missing))

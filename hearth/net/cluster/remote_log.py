@@ -1,4 +1,4 @@
-"""The message log as a worker of a cluster reads it: it knows the heads, and asks for the rest."""
+"""A cluster worker's message log: it caches channel heads, and reads the rest by RPC."""
 
 from collections.abc import Awaitable, Callable, Collection, Sequence
 from typing import TypeVar
@@ -33,7 +33,7 @@ class RemoteLog(ChannelHeadCache):
         self._request = request
 
     async def load_heads(self, channel_ids: Collection[int]) -> None:
-        """Learn the heads of channels that no snapshot has. They arrive before the answer."""
+        """Learn the heads of channels that no snapshot has. They arrive before the response."""
         await self._request(FrameKind.HEADS, _encode(list(channel_ids)))
 
     async def page(

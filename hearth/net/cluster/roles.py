@@ -1,4 +1,4 @@
-"""Refuses the requests that a node cannot serve: it lacks their role, or it has no owner."""
+"""Rejects the requests that a node cannot serve: it lacks their role, or it has no leader."""
 
 import asyncio
 from collections.abc import Collection
@@ -26,10 +26,7 @@ _ROLE_BY_PATH = {
 
 
 class RoleFilter:
-    """Stands before `rest` on a node with these `roles`.
-
-    While `leader` is apart, it serves none.
-    """
+    """Filters requests to `rest` by this node's `roles`. An isolated node rejects them all."""
 
     def __init__(self, rest: HttpApp, roles: Collection[str], leader: ClusterLeaderClient) -> None:
         self._rest, self._roles, self._isolated, self._discovery = (
@@ -44,7 +41,6 @@ class RoleFilter:
         return not self._isolated.is_set() and not self._discovery.view.in_doubt
 
     async def handle(self, request: web.BaseRequest) -> web.StreamResponse:
-        """Answer one request."""
         first = request.path.removeprefix("/").partition("/")[0]
         role = request.query.get("role") if first == "readyz" else _ROLE_BY_PATH.get(first)
         if first in ("gateway", "voice") and not self._accepts_websockets():
@@ -58,7 +54,7 @@ class RoleFilter:
         return await self._rest.handle(request)
 
     def try_fast_path(self, data: bytes, peer: str, scheme: str) -> PendingResponse | None:
-        """Return an ordinary call if this node serves it; see `HttpApp.try_fast_path`."""
+        """Try the fast path if this node serves REST. See `HttpApp.try_fast_path`."""
         serves = "rest" in self._roles and not self._isolated.is_set()
         return self._rest.try_fast_path(data, peer, scheme) if serves else None
 

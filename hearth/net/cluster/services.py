@@ -1,4 +1,4 @@
-"""The services that a node offers to the others of its cluster. Each link is for one of them."""
+"""Named services between nodes. Each connection selects one in its first line."""
 
 import asyncio
 from collections.abc import Awaitable, Callable
@@ -17,28 +17,31 @@ MAX_PREAMBLE_BYTES = 256
 
 
 class NodeServices:
-    """Accepts links to the node `name`, and hands each one to the service that it names."""
+    """Accepts connections to the node `name`, and hands each one to the service that it names."""
 
     def __init__(self, name: str, key: ClusterKey) -> None:
         self._name, self._key = name, key
         self._tasks = BackgroundTasks()
         self._factories: dict[str, Callable[[str], asyncio.Protocol]] = {}
         self._waiting: dict[str, set[_InboundConnection]] = {}
-        """The links that wait for each expected service."""
+        """The connections that wait for each expected service."""
         self._server: NodeListener | None = None
 
     def register(self, service: str, factory: Callable[[str], asyncio.Protocol]) -> None:
-        """Accept links for `service`. `factory` gets the name of the other node."""
+        """Accept connections for `service`. `factory` gets the name of the other node."""
         self._factories[service] = factory
         for connection in self._waiting.pop(service, ()):
             connection.data_received(b"")
 
     def expect(self, service: str) -> None:
-        """Let links wait until `service` is offered. Repeated handshakes would delay its start."""
+        """Hold connections until `service` is registered.
+
+        Retried handshakes would slow its start.
+        """
         self._waiting[service] = set()
 
     def register_handler(self, service: str, handler: Callable[[bytes], Awaitable[bytes]]) -> None:
-        """Offer a service that answers the single questions of `request`."""
+        """Register a request-response service, for peers to call with `request`."""
 
         async def respond(connection: RpcConnection, number: int, data: bytes) -> None:
             try:
@@ -52,9 +55,9 @@ class NodeServices:
         self.register(service, lambda node: RpcConnection(on_frame, lambda connection: None))
 
     async def request(self, address: NodeAddress, service: str, data: bytes = b"") -> bytes:
-        """Return the answer of a node.
+        """Return the response of a node.
 
-        Raises OSError, and `PeerClosedError` if the question was sent.
+        Raises OSError, and `PeerClosedError` if the request was sent.
         """
         connection = RpcConnection(
             lambda connection, kind, number, data: None, lambda connection: None
@@ -66,19 +69,22 @@ class NodeServices:
             connection.abort()
 
     async def open(self, address: NodeAddress) -> None:
-        """Accept links of nodes with the same key. Raises OSError if the address is in use."""
+        """Accept connections of nodes with the same key.
+
+        Raises OSError if the address is in use.
+        """
         self._server = NodeListener(
             address, self._key, lambda: _InboundConnection(self._factories, self._waiting)
         )
 
     def close(self) -> None:
-        """Accept no more links. Open ones stay."""
+        """Accept no more connections. Open ones stay."""
         if self._server is not None:
             self._server.close()
 
 
 class _InboundConnection(asyncio.Protocol):
-    """A link until its service is known."""
+    """A connection until its service is known."""
 
     def __init__(
         self,
@@ -116,7 +122,7 @@ class _InboundConnection(asyncio.Protocol):
 
 
 class _OutboundConnection(asyncio.Protocol):
-    """The other end of a new link: it names the service first."""
+    """The other end of a new connection: it names the service first."""
 
     def __init__(self, preamble: bytes, protocol: asyncio.Protocol) -> None:
         self._preamble = preamble
@@ -132,9 +138,11 @@ class _OutboundConnection(asyncio.Protocol):
 async def connect_service(
     address: NodeAddress, key: ClusterKey, service: str, node: str, factory: Callable[[], P]
 ) -> P:
-    """Open a link from `node` to a service at `address`; return its protocol. Raises OSError.
+    """Open a connection from `node` to a service at `address`; return its protocol.
 
-    A node without this service closes the link at once.
+    Raises OSError.
+
+    A node without this service closes the connection at once.
     """
     preamble = f"{service} {node}\n".encode()
     connection = await connect_node(address, key, lambda: _OutboundConnection(preamble, factory()))

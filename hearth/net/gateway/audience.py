@@ -1,4 +1,4 @@
-"""Appends each event to exactly the sessions that may have it, encoded once for all of them."""
+"""Routes each event to the sessions allowed to receive it, encoding it only once."""
 
 from collections.abc import Iterable, Mapping, Sequence
 
@@ -40,9 +40,9 @@ def has_presence_listeners(guild: GuildSessions) -> bool:
 
 
 class EventRouter:
-    """Finds the sessions of an event: by guild, channel or user, by intent and by permission.
+    """Selects an event's recipients by guild, channel or user, intent and permission.
 
-    Callers wake the pump after the last event of a commit.
+    Callers wake the pump after a commit's last event.
     """
 
     def __init__(
@@ -62,12 +62,12 @@ class EventRouter:
         self.online_friends: set[int] = set()
         """Users whom an event has shown to their friends as online."""
         self.online_in_ready: set[int] = set()
-        """Users who were online at a friend's READY or move. A former owner may have said so."""
+        """Users shown online in a friend's READY or transfer, possibly by a previous leader."""
 
     def send_to_user(
         self, event: Event, aggregate: Aggregate | None, sessions: Sequence[Session] | None = None
     ) -> None:
-        """Tell a user's sessions, or only `sessions`. Bots are told on one shard."""
+        """Send to a user's sessions, or only to `sessions`. Bots receive it on one shard."""
         if isinstance(event, FriendPresence):
             if event.presence is None:
                 self.online_friends.discard(event.id)
@@ -89,7 +89,7 @@ class EventRouter:
                     self._pump.send(session, payload)
 
     def send_to_dm(self, event: Event, aggregate: Aggregate, snapshot: Snapshot) -> None:
-        """Tell the members of a private channel. Bots are told on their first shard, by intent."""
+        """Send to a DM's recipients. Bots receive it on shard 0 if they have the intent."""
         payload: Payload | None = None
         for user_id in snapshot.recipients:
             if event.to_others and user_id == event.user_id:
@@ -101,7 +101,7 @@ class EventRouter:
                     self._pump.send(session, payload)
 
     def send_to_guild(self, event: Event, aggregate: Aggregate, guild: GuildSessions) -> None:
-        """Tell the sessions of a guild."""
+        """Send to the guild's sessions that may see the event."""
         snapshot = aggregate.snapshot
         assert snapshot is not None
         intent = event.intent
@@ -147,7 +147,7 @@ class EventRouter:
         guild: GuildSessions,
         cohorts: Iterable[Cohort],
     ) -> None:
-        """Tell sessions that lack READ_MESSAGE_HISTORY, without messages from before their time."""
+        """Send to sessions without READ_MESSAGE_HISTORY, hiding messages that predate them."""
         payloads: dict[tuple[int | None, bool], Payload] = {}
         now = self._runtime.wall_ms()
         for session in (session for cohort in cohorts for session in cohort.sessions):
@@ -169,14 +169,14 @@ class EventRouter:
     def _send_filtered(
         self, event: Event, aggregate: Aggregate, guild: GuildSessions, snapshot: Snapshot
     ) -> None:
-        """Tell the sessions with a permission; or in a large guild, bots and the event's user."""
+        """Send an event that needs a permission, or that large guilds limit to a few sessions."""
         large = len(snapshot.members) > LARGE_GUILD_THRESHOLD
         typing = self._subscriptions.typing(aggregate.id) if isinstance(event, TypingStart) else ()
         cohorts = guild.recipients(event) or self.threads.recipients(event, snapshot, guild)
         if event.needs or not large:
             sessions = [session for cohort in cohorts for session in cohort.sessions]
         else:
-            # A look at each session of 100,000 people would take longer than everything else.
+            # Iterating over the sessions of 100,000 users would dominate the cost.
             sessions = [session for cohort in cohorts for session in cohort.bots]
             own = () if event.to_others else self._by_user.get(event.user_id, ())
             for session in dict.fromkeys((*own, *typing)) if typing else own:
@@ -212,7 +212,7 @@ class EventRouter:
     def send_all(
         self, sessions: Iterable[Session], events: Sequence[Event], aggregate: Aggregate
     ) -> None:
-        """Append `events`, which have one intent, to those of `sessions` with this intent."""
+        """Queue `events`, which share one intent, for the sessions that have it."""
         intent = events[0].intent if events else 0
         payloads: list[Payload] = []
         for session in sessions if events else ():

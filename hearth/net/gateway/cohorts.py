@@ -1,7 +1,7 @@
-"""Groups the sessions of a guild by the channels that they see.
+"""Groups a guild's sessions into cohorts that see the same channels.
 
-A cohort is all sessions whose members have the same roles. Owners, and members with channel rules
-of their own, have cohorts of their own. There is no input or output here.
+Members with the same roles share a cohort. The guild owner and members with personal overwrites
+each get their own.
 """
 
 from collections.abc import Hashable, Iterable, Iterator
@@ -37,7 +37,7 @@ class GuildSessions:
         self._by_messages: dict[int, list[Cohort]] = {}
 
     def join(self, session: Session, snapshot: Snapshot) -> Cohort:
-        """Move a member's session into the cohort of the member's present roles."""
+        """Move a session into the cohort for its member's current roles."""
         member = snapshot.members[session.user_id]
         key = cohort_key(self.visibility, snapshot.required_guild, member)
         cohort = self.cohorts.get(key)
@@ -55,7 +55,6 @@ class GuildSessions:
         return cohort
 
     def leave(self, session: Session) -> None:
-        """Remove a session from the guild."""
         self.history.forget(session)
         self._leave_cohort(session)
 
@@ -83,7 +82,7 @@ class GuildSessions:
         overwrites or channels changed, so that every session may see other channels.
         """
         before = self.visibility
-        # Sessions by (sight before, sight after). Movers leave their old cohort.
+        # Sessions by (visible before, visible after). Changed sessions leave their old cohort.
         transitions: dict[tuple[int, int], list[Session]] = {}
         same_keys = (
             before.special_users == after.special_users and before.owner_id == after.owner_id
@@ -121,21 +120,21 @@ class GuildSessions:
         return diffs
 
     def viewers(self, channel_id: int) -> list[Cohort]:
-        """Return the cohorts that see a channel. The answer is kept until something changes."""
+        """Return the cohorts that can see a channel. The result is cached."""
         cohorts = self._by_channel.get(channel_id)
         if cohorts is None:
             if not (bit := self.visibility.bit(channel_id)):
-                return []  # Perhaps a thread, which `threads.py` knows.
+                return []  # Possibly a thread; see `threads.py`.
             cohorts = [cohort for cohort in self.cohorts.values() if cohort.visible & bit]
             self._by_channel[channel_id] = cohorts
         return cohorts
 
     def readers(self, channel_id: int) -> list[Cohort]:
-        """Return the cohorts with access to the messages of a channel, kept like `viewers`."""
+        """Return the cohorts that can access a channel's messages. The result is cached."""
         cohorts = self._by_messages.get(channel_id)
         if cohorts is None:
             if not (bit := self.visibility.bit(channel_id)):
-                return []  # Perhaps a thread, which `threads.py` knows.
+                return []  # Possibly a thread; see `threads.py`.
             cohorts = [cohort for cohort in self.cohorts.values() if cohort.readable & bit]
             self._by_messages[channel_id] = cohorts
         return cohorts
@@ -155,6 +154,5 @@ class GuildSessions:
         self.history.invalidate()
 
     def sessions(self) -> Iterator[Session]:
-        """Return every session of the guild."""
         for cohort in self.cohorts.values():
             yield from cohort.sessions

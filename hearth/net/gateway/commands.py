@@ -1,4 +1,4 @@
-"""The commands of a session's client. Each opcode calls an operation, and sends its answer."""
+"""Gateway commands: dispatches each client opcode to its operation and sends the result."""
 
 from contextlib import suppress
 from typing import Any
@@ -83,7 +83,7 @@ def read_body(form: Any, command: GatewayCommand) -> Any:
 async def handle_command(
     hub: Hub, session: Session, command: GatewayCommand, endpoint: str
 ) -> bool:
-    """Run a client's command and send the answer; return False if the command is invalid.
+    """Run a client's command and send the response; return False if the command is invalid.
 
     `endpoint` is the address of the voice gateway for this client.
     """
@@ -91,7 +91,7 @@ async def handle_command(
     if operation is None:
         return True
     if command.op in (SUBSCRIBE_GUILD, SUBSCRIBE_GUILDS) and not session.is_user:
-        return True  # Bots cannot follow lists. They get events by intent.
+        return True  # Bots cannot subscribe. They receive events by intent.
     try:
         body = read_body(operation.body, command)
     except (msgspec.DecodeError, UnicodeDecodeError, RecursionError):
@@ -160,9 +160,9 @@ async def _dispatch(
     params: dict[str, int | str],
     body: Struct,
 ) -> bool:
-    """Call an operation and send the answer. Return False for a refusal.
+    """Run an operation and send its result. Return False on error.
 
-    Of refusals, only RATE_LIMITED is sent.
+    Only rate limit errors are reported to the client.
     """
     op = operation.op or 0
     try:

@@ -1,4 +1,4 @@
-"""The gateway and its sockets. Each socket has a conversation, and a session after IDENTIFY."""
+"""The gateway server and its connections. A connection gets a session on IDENTIFY or RESUME."""
 
 import asyncio
 import logging
@@ -50,16 +50,16 @@ from hearth.runtime.runtime import Runtime
 logger = logging.getLogger(__name__)
 
 HIGH_WATER_BYTES = 16 * 1024
-"""Data that may wait in a transport. Above this size, the session holds its events back."""
+"""Transport buffer size above which a session stops writing (backpressure)."""
 
 OFFLINE_DELAY_S = 15.0
-"""Time after which the user of a session without a connection is shown as offline."""
+"""How long after a disconnect the user is shown as offline."""
 
 SWEEP_SLICE_S = 0.005
-"""Time that a sweep takes in one step of the event loop."""
+"""A sweep's time budget per event loop iteration."""
 
 MAX_CONNECTIONS = 50
-"""Maximum connections of one person."""
+"""Maximum connections of one user."""
 
 
 class Gateway:
@@ -75,28 +75,28 @@ class Gateway:
         self.max_messages = 0
         """Maximum messages of one connection per window."""
         self.max_connections = 0
-        """Maximum connections of one person."""
+        """Maximum connections of one user."""
         self.rescale(scale)
         self.login_queue = LoginQueue()
         self.connections: dict[GatewayConnection, None] = {}
         self.by_session: dict[str, GatewayConnection] = {}
         self.on_close: Callable[[str], None] = lambda key: None
-        """Called for each connection that is gone, with the key that it was created with."""
+        """Called with the connection limiter's key when a connection closes."""
         self.on_user_left: Callable[[int], None] = runtime.activity.on_disconnect
         """Called with a user whose last connection here has closed."""
         self.on_bot_session: Callable[[Session], None] = lambda session: None
         """Called with each new session of a bot."""
         self.closing = False
         self.is_accepting = True
-        """Whether clients may connect here. Sessions can wait in an owner that admits none."""
+        """Whether clients may connect. A leader accepts none, but can hold detached sessions."""
         self.has_voice = True
         """Whether the server has a voice gateway."""
         self.fetch_session: Callable[[str, bytes], Awaitable[None]] | None = None
-        """Brings a session here if another process has it, for the hash of its token."""
+        """Transfers a session here from another process, given its ID and token hash."""
         self._sweep_queue: list[GatewayConnection | Session] = []
         self._sweep_size = 0
 
-    # The end of sessions
+    # Ending sessions
 
     def rescale(self, scale: float) -> None:
         """Set the factor for the limits of new connections."""
@@ -111,7 +111,7 @@ class Gateway:
             connection.close(protocol.AUTHENTICATION_FAILED)
 
     def invalidate(self, session: Session) -> None:
-        """End a session, and let its client identify again on the same connection (opcode 9)."""
+        """End a session, and let its client re-identify on the same connection (opcode 9)."""
         connection = self.by_session.get(session.id)
         self.drop(session)
         if connection is not None:
@@ -119,7 +119,7 @@ class Gateway:
             connection.send_control(INVALID_SESSION, b"false")
 
     def drop(self, session: Session) -> None:
-        """End a session for good. Its user goes offline with the last session."""
+        """End a session permanently. Its user goes offline with the last session."""
         self.by_session.pop(session.id, None)
         self.hub.voice.leave(session)
         self.hub.voice.forget(session)
@@ -127,7 +127,7 @@ class Gateway:
         self.announce(session, gone=True)
 
     def release(self, session: Session) -> list[int]:
-        """End a session that continues in another process. Return its user's places in voice."""
+        """Release a session to another process. Return the aggregates where it is in voice."""
         connection = self.by_session.pop(session.id, None)
         if connection is not None:
             connection.session = None
@@ -152,15 +152,14 @@ class Gateway:
             for other in excess:
                 self.drop(other)
 
-    # Facts about users
+    # User queries
 
     def connection_count(self, user_id: int) -> int:
-        """Return the number of a user's connections."""
         sessions = self.hub.by_user.get(user_id, ())
         return sum(session.id in self.by_session for session in sessions)
 
     def is_afk(self, user_id: int) -> bool:
-        """Return whether all clients of a user say that the user is away from the keyboard."""
+        """Return whether all of a user's clients report AFK."""
         return all(session.presence.afk for session in self.hub.by_user.get(user_id, ()))
 
     def voice_endpoint(self, session: Session) -> str:
@@ -170,7 +169,7 @@ class Gateway:
             return ""
         return connection.url.partition("://")[2].removesuffix("/gateway") + "/voice"
 
-    # Upkeep
+    # Maintenance
 
     def sweep(self) -> None:
         """Check a sixteenth of the connections and detached sessions. Call this every second."""
@@ -193,7 +192,7 @@ class Gateway:
         self._check(batch)
 
     def _check(self, batch: "list[GatewayConnection | Session]") -> None:
-        """Check each of them, in several steps of the event loop if that takes long."""
+        """Check a batch, spreading it over several event loop iterations if necessary."""
         now = self.runtime.clock.now()
         while batch:
             each = batch.pop()
@@ -207,12 +206,12 @@ class Gateway:
                 return
 
     def request_reconnect(self) -> None:
-        """Ask every client to connect again."""
+        """Ask every client to reconnect."""
         for connection in list(self.connections):
             connection.request_reconnect()
 
     def stop_accepting(self) -> None:
-        """Ask every client to connect again, also those that come later."""
+        """Ask all current and future clients to reconnect."""
         self.is_accepting = False
         self.request_reconnect()
 
@@ -229,7 +228,7 @@ class Gateway:
 
 
 class GatewayConnection(WebSocketConnection):
-    """The socket of one client after its upgrade to WebSocket."""
+    """One client's WebSocket."""
 
     __slots__ = (
         "_progress_at",
@@ -256,10 +255,7 @@ class GatewayConnection(WebSocketConnection):
         limit_key: str = "",
         response: bytes = b"",
     ) -> None:
-        """Greet the client.
-
-        `response` is sent first: the response to the handshake, if it is due.
-        """
+        """Send HELLO, preceded by the handshake `response` if that is still unsent."""
         super().__init__(transport, protocol.MAX_USER_MESSAGE_BYTES)
         self.gateway = gateway
         self.limit_key = limit_key
@@ -283,10 +279,9 @@ class GatewayConnection(WebSocketConnection):
         elif gateway.closing or not gateway.is_accepting:
             self.request_reconnect()
 
-    # The transport's side
+    # Transport callbacks
 
     def on_message(self, message: WebSocketMessage) -> None:
-        """Handle one message."""
         trace.log_received(message.data, self.session)
         output = self.protocol.receive(message.data, self.gateway.runtime.clock.now())
         if isinstance(output, CloseGateway) and self.session is None:
@@ -323,13 +318,13 @@ class GatewayConnection(WebSocketConnection):
     # Messages to the client
 
     def send_control(self, op: int, d: bytes) -> None:
-        """Send a payload that is no event."""
+        """Send a non-dispatch payload."""
         if not self.transport.is_closing():
             trace.log_sent(op, d, self.session)
             self.transport.write(encode_control(op, d, self.coding))
 
     def close(self, code: int) -> None:
-        """Close with a code of the gateway. The session can be resumed."""
+        """Close with a gateway close code. The session stays resumable."""
         if not self.transport.is_closing():
             trace.log_close(">", code, self.session)
             if self.session is not None and not self.session.is_user:
@@ -337,7 +332,7 @@ class GatewayConnection(WebSocketConnection):
             self._end(close_frame(code, protocol.CLOSE_REASONS[code]), ended=False)
 
     def _reject(self, token: str | None, code: int) -> None:
-        """Close a connection that has no session, and tell the request log of the token's bot."""
+        """Close a connection without a session, and record why in the bot's request log."""
         if token is not None and not self.transport.is_closing():
             runtime = self.gateway.runtime
             runtime.tasks.start(
@@ -346,12 +341,12 @@ class GatewayConnection(WebSocketConnection):
         self.close(code)
 
     def request_reconnect(self) -> None:
-        """Ask the client to connect again. Its session can be resumed."""
+        """Ask the client to reconnect. Its session can be resumed."""
         self.send_control(RECONNECT, b"null")
         self.close(protocol.UNKNOWN_ERROR)
 
     def abort(self) -> None:
-        """Cut the socket without a close frame."""
+        """Abort the connection without a close frame."""
         self.transport.abort()
 
     def reset_session(self) -> None:
@@ -360,7 +355,7 @@ class GatewayConnection(WebSocketConnection):
         self.protocol.restart()
 
     def check(self, now: float) -> None:
-        """Close the connection if its client is silent, and cut it if its client reads nothing."""
+        """Close the connection on a heartbeat timeout, or abort it if the client stops reading."""
         closing = self.transport.is_closing()
         if closing or self._paused:
             unsent_bytes = self.transport.get_write_buffer_size()
@@ -405,10 +400,10 @@ class GatewayConnection(WebSocketConnection):
         else:
             self.enqueue(output, self.gateway.runtime.tasks)
 
-    # Work that takes several steps of the event loop
+    # Asynchronous handlers
 
     async def process(self, request: Identify | Resume | GatewayCommand) -> None:
-        """Run what the client asked for."""
+        """Handle IDENTIFY, RESUME or a command."""
         if isinstance(request, Identify):
             await self._log_in(request)
         elif isinstance(request, Resume):
@@ -509,11 +504,11 @@ class GatewayConnection(WebSocketConnection):
             if pending.revoked:
                 self.close(protocol.AUTHENTICATION_FAILED)
             elif gateway.closing:
-                # This process gives its sessions away, and must not begin new ones.
+                # This process is handing over its sessions, and must not start new ones.
                 self.request_reconnect()
             if self.transport.is_closing():
                 return
-            # No await from here to the end, so that no commit is missed or told twice.
+            # No await from here on, so that no commit is missed or delivered twice.
             aggregates = hub.join(session, aggregates, pending.joined_guilds)
             own_user = render_ready_user(runtime, caller.user_id, login_data)
             dms = [] if bot else render_dms(runtime, caller.user_id, login_data.private)
@@ -530,17 +525,17 @@ class GatewayConnection(WebSocketConnection):
         session.presence = presence
         announced = self._attach(session)
         session.flush()
-        # Nobody can resume without READY, which has the session's ID. So READY is not kept until
-        # the first heartbeat, which would take much memory if many clients log in at once.
+        # A client cannot resume without the session ID in READY, so READY never needs a replay.
+        # Dropping it now saves a lot of memory during a login storm.
         session.acknowledge(1)
         if bot:
             gateway.on_bot_session(session)
-        with suppress(Exception):  # It is logged.
+        with suppress(Exception):  # The task logs its own errors.
             await announced
         await ready_user.send_operator_alerts(runtime, login_data)
 
     def _attach(self, session: Session) -> asyncio.Task[None]:
-        """Write the session's events here; return the task that shows its presence to others."""
+        """Attach a session to this connection. Return the task that publishes its presence."""
         gateway = self.gateway
         bot = not session.is_user
         self.reader.limit_bytes = (
@@ -570,7 +565,7 @@ class GatewayConnection(WebSocketConnection):
         if gateway.fetch_session is not None:
             try:
                 await gateway.fetch_session(request.session_id, caller.token)
-            except ApiError:  # This process ends, or there is no owner to ask.
+            except ApiError:  # This process is stopping, or there is no leader.
                 self.request_reconnect()
             if self.transport.is_closing():
                 return
@@ -598,12 +593,12 @@ class GatewayConnection(WebSocketConnection):
         session.push(Payload.from_json("RESUMED", b'{"_trace":["hearth"]}'))
         hub.subscriptions.on_resume(session)
         session.flush()
-        with suppress(Exception):  # It is logged.
+        with suppress(Exception):  # The task logs its own errors.
             await announced
 
 
 async def _load_login_data(runtime: Runtime, user_id: int, *, bot: bool) -> ReadyData:
-    """Return the stored data of a user who logs in, with read marks that were not saved yet."""
+    """Load a user's login data, after flushing buffered read states."""
     if bot:
         return await runtime.metadata.ready_data(user_id, bot=True)
     if runtime.read_states.has_unwritten(user_id):

@@ -1,7 +1,6 @@
-"""Keeps copies of private channels whose aggregate is in another process, for the sessions here.
+"""Keeps replicas of the DMs that a worker's sessions need.
 
-If all aggregates are in this process, nothing is kept: each commit arrives together with its
-aggregate.
+The leader needs none, because each commit arrives together with its aggregate.
 """
 
 import asyncio
@@ -20,21 +19,16 @@ from hearth.runtime.runtime import Runtime
 
 
 class UnverifiedUsers:
-    """Users whose sessions may lack an aggregate after a takeover: see
-    `net/workers/missed_joins.py`.
-    """
+    """Users who may have missed a join during a failover. See `net/workers/missed_joins.py`."""
 
     def __init__(self) -> None:
         self.users: set[int] = set()
         self.verify: Callable[[Sequence[int]], Awaitable[None]] = lambda user_ids: asyncio.sleep(0)
-        """Await this before their sessions leave, and before they get further ones.
-
-        It raises `Refused` if the doubt stays.
-        """
+        """Await this before such a user's sessions are added or transferred. Raises `ApiError`."""
 
 
 class DmReplicas:
-    """The private channels that are followed, and who needs them here."""
+    """The replicated DMs, and the local users who need them."""
 
     def __init__(
         self,
@@ -51,14 +45,14 @@ class DmReplicas:
         self._pending_sessions = pending_sessions
         self.unverified = UnverifiedUsers()
         self.users: dict[int, set[int]] = {}
-        """The users with sessions here, by private channel."""
+        """The users with sessions here, by DM."""
         self._dm_ids: dict[int, set[int]] = {}
-        """The private channels in `users`, by user."""
+        """The DMs in `users`, by user."""
         self._loading: dict[int, list[tuple[Commit, dict[int, list[Session]]]]] = {}
-        """The commits of new channels that are loading, each with the sessions at its time."""
+        """Buffered commits for new DMs that are still loading, with the sessions at that time."""
 
     async def follow(self, user_id: int, channel_ids: Sequence[int] | None = None) -> None:
-        """Load a user's private channels, and keep the copies up to date.
+        """Load a user's DMs, and keep the replicas up to date.
 
         `channel_ids` are their IDs if they are known already.
         """
@@ -80,13 +74,13 @@ class DmReplicas:
         await self._runtime.load_aggregates(channel_ids)
 
     def retain(self, user_id: int) -> None:
-        """Keep the copies for a session that joins. The user's last one may just have ended."""
+        """Keep the replicas for a session that joins. The user's last one may just have ended."""
         for pending in self._pending_sessions.for_user(user_id):
             for channel_id in pending.dm_ids:
                 self._add(channel_id, [user_id])
 
     def unconfirmed(self, user_id: int) -> list[int]:
-        """Return a user's private channels that were not compared with the present owner yet."""
+        """Return a user's DMs that were not compared with the current leader yet."""
         aggregates = map(self._runtime.aggregates.get, self._dm_ids.get(user_id, ()))
         return [
             aggregate.id
@@ -100,7 +94,7 @@ class DmReplicas:
             self._dm_ids.setdefault(user_id, set()).add(channel_id)
 
     def release(self, user_id: int) -> None:
-        """Drop the copies that only this user needed, after the user's last session has ended."""
+        """Drop the replicas that only this user needed, after the user's last session has ended."""
         for channel_id in self._dm_ids.pop(user_id, ()):
             users = self.users.get(channel_id, set[int]())
             users.discard(user_id)
@@ -108,7 +102,10 @@ class DmReplicas:
                 self.users.pop(channel_id, None)
 
     def track_recipients(self, commit: Commit, user_ids: set[int]) -> None:
-        """Note the users who joined or left a channel. Requests alone may have loaded its copy."""
+        """Record the users who joined or left a channel.
+
+        Requests alone may have loaded its replica.
+        """
         local_users = {i for i in user_ids if i in self._by_user}
         has_replica = (
             not self._runtime.is_leader and commit.aggregate_id in self._runtime.aggregates
@@ -117,7 +114,7 @@ class DmReplicas:
             self._add(commit.aggregate_id, local_users)
 
     def pop_stale_sessions(self, commit: Commit) -> list[Session]:
-        """Return the sessions that must identify again, because a copy missed a commit."""
+        """Return the sessions that must re-identify, because a replica missed a commit."""
         if commit.aggregate_id not in self.users or commit.version or commit.save:
             return []
         return [
@@ -127,7 +124,7 @@ class DmReplicas:
         ]
 
     def follow_new(self, commit: Commit) -> bool:
-        """Follow a new private channel if one of its members has a session here.
+        """Follow a new DM if one of its members has a session here.
 
         Return whether the commit waits until the channel is loaded.
         """
@@ -153,7 +150,7 @@ class DmReplicas:
             self._loading.pop(channel_id, None)
 
     def flush_buffered(self, aggregate: Aggregate, before: float) -> None:
-        """Tell the commits before number `before` that waited. The runtime repeats later ones."""
+        """Deliver the buffered commits below version `before`. The runtime replays later ones."""
         for commit, sessions in self._loading.pop(aggregate.id, ()):
             for event in commit.events if commit.version < before else ():
                 if event.to == "user":

@@ -52,14 +52,14 @@ from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
 
 MAX_DETACHED = 2
-"""Maximum sessions without a connection that one user keeps per client and shard."""
+"""Maximum detached sessions per user, client type and shard."""
 
 
 class Hub:
-    """The sessions of this process, by ID, user and guild.
+    """This process's sessions, indexed by ID, user and guild.
 
-    `revoke` closes a session whose token was revoked. `invalidate` tells a session to identify
-    again. Both end the session.
+    The gateway supplies two callbacks, which both end a session: `revoke` closes its connection,
+    and `invalidate` asks its client to identify again.
     """
 
     def __init__(
@@ -74,7 +74,7 @@ class Hub:
         self.guilds: dict[int, GuildSessions] = {}
         self.by_user: dict[int, tuple[Session, ...]] = {}
         self.detached: dict[Session, bool] = {}
-        """Sessions without a connection, which can be resumed, and whether their client left."""
+        """Resumable sessions without a connection. The value is False if the server moved it."""
         self.pending_sessions = PendingSessionRegistry()
         self.pump = WritePump(
             invalidate, lambda: runtime.pending_appends > 0, lambda: runtime.log.flush_soon()
@@ -90,14 +90,14 @@ class Hub:
         self._revoke = revoke
         self._invalidate = invalidate
         self._past_events = 0
-        """Events of the sessions that have ended."""
+        """Total events of all ended sessions."""
         runtime.receivers.append(self.receive)
         runtime.after_batch_hooks.append(self.pump.wake)
 
-    # The life of a session
+    # Session lifecycle
 
     async def load_guilds(self, session: Session, guild_ids: Iterable[int]) -> list[Aggregate]:
-        """Load the guilds of a session that is about to join, in the given order."""
+        """Load the guilds that a pending session can access, preserving their order."""
         aggregates: list[Aggregate] = []
         for guild_id in guild_ids:
             aggregate = await self.runtime.load_aggregate(guild_id)
@@ -109,10 +109,10 @@ class Hub:
     def join(
         self, session: Session, aggregates: Iterable[Aggregate], joined: Iterable[int]
     ) -> list[Aggregate]:
-        """Tell `session` from now on about its guilds and its user.
+        """Start delivering events to `session`, and return the guilds that it has entered.
 
-        Returns those of `aggregates` that the session is in now. Guilds that moved to another
-        process since they were loaded, and guilds `joined` meanwhile, follow later by GUILD_CREATE.
+        Guilds whose replica was dropped since `load_guilds`, and those `joined` in the meantime,
+        arrive later as GUILD_CREATE.
         """
         self.sessions[session.id] = session
         self.by_user[session.user_id] = (*self.by_user.get(session.user_id, ()), session)
@@ -139,7 +139,7 @@ class Hub:
         guild.join(session, aggregate.snapshot)
 
     def end(self, session: Session) -> None:
-        """Forget a session. Its client must identify again."""
+        """Remove a session permanently. Idempotent."""
         if self.sessions.pop(session.id, None) is None:
             return
         session.write = None
@@ -162,7 +162,7 @@ class Hub:
             del self.guilds[guild_id]
 
     def detach(self, session: Session, now: float) -> list[Session]:
-        """Keep a session that lost its connection; return the sessions that are now too many."""
+        """Keep a disconnected session for resuming. Return older ones that exceed the limit."""
         session.write = None
         session.detached_at = now
         self.detached[session] = True
@@ -176,20 +176,20 @@ class Hub:
         return siblings[:-MAX_DETACHED]
 
     def await_resume(self, session: Session, now: float) -> None:
-        """Keep a session whose connection this server has closed. Its client is about to return."""
+        """Hold a restored or transferred session, which is exempt from `MAX_DETACHED`."""
         session.detached_at = now
         self.detached[session] = False
 
     def event_count(self) -> int:
-        """Return the number of events that all sessions got, including ended sessions."""
+        """Return the total number of events queued since startup, for metrics."""
         return self._past_events + sum(session.last for session in self.sessions.values())
 
     def is_in_use(self, aggregate_id: int) -> bool:
-        """Return whether an aggregate must stay in memory for the sessions here."""
+        """Return whether local sessions need an aggregate to stay in memory."""
         return aggregate_id in self.guilds or aggregate_id in self.dms.users
 
     def make_session_id(self) -> str:
-        """Return a new session ID that nobody can guess."""
+        """Return an unguessable session ID."""
         return secrets.token_hex(16)
 
     # Commits
@@ -361,7 +361,7 @@ class Hub:
         send(voice_state_events(snapshot, gained, gone=False))
 
     def _track_recipients(self, commit: Commit, aggregate: Aggregate | None) -> None:
-        """Note changes of private channels for the copies here, and for sessions about to join."""
+        """Track changed DM recipients, and make their pending sessions rebuild READY."""
         entities = (*commit.save, *commit.delete)
         user_ids = {entity.user_id for entity in entities if isinstance(entity, Recipient)}
         self.dms.track_recipients(commit, user_ids)
@@ -374,7 +374,7 @@ class Hub:
                     pending.is_stale = True
 
     def _apply_token_changes(self, commit: Commit) -> None:
-        """Close the sessions of revoked tokens. Sessions of replaced tokens get the new one."""
+        """Update the sessions of rotated tokens, and close those of revoked ones."""
         for event in commit.events:
             if isinstance(event, AuthSessionChange):
                 for session in self.by_user.get(event.user, ()):
@@ -389,7 +389,7 @@ class Hub:
                     if session.token == entity.hash:
                         self._revoke(session)
 
-    # Users who join a guild
+    # New members
 
     def _add_new_members(self, commit: Commit) -> None:
         for entity in commit.save:
@@ -399,12 +399,12 @@ class Hub:
                     pending.is_stale = True
                 for session in self.by_user.get(entity.user_id, ()):
                     self.add_to_guild_later(session, commit.aggregate_id)
-            elif isinstance(entity, Integration):  # A stranded bot can have a sponsor again.
+            elif isinstance(entity, Integration):  # A stranded bot may have a new sponsor.
                 for session in self.by_user.get(entity.bot_id, ()):
                     self.add_to_guild_later(session, commit.aggregate_id)
 
     def add_to_guild_later(self, session: Session, guild_id: int) -> None:
-        """Add a session to a guild of its user, unless it is there already."""
+        """Run `add_to_guild` in the background, if the guild is new and in the session's shard."""
         if session.cohort(guild_id) is None and in_shard(guild_id, session.shard):
             self.runtime.tasks.start(self.add_to_guild(session, guild_id), name="welcome")
 
@@ -428,7 +428,7 @@ class Hub:
 
 
 def _changes_bots(aggregate: Aggregate, commit: Commit) -> bool:
-    """Return whether a bot joins or leaves a guild, and takes its commands along."""
+    """Return whether a bot joined or left, which changes the guild's command list."""
     return any(
         type(event) in (GuildMemberAdd, GuildMemberRemove) and aggregate.user(event.user_id).bot
         for event in commit.events
@@ -436,7 +436,7 @@ def _changes_bots(aggregate: Aggregate, commit: Commit) -> bool:
 
 
 def _removal_reason(user_id: int, commit: Commit) -> RemovalReason | None:
-    """Return why a commit takes a guild from a member, or None if the member left."""
+    """Return why a member was removed, or None if they left voluntarily."""
     reason: RemovalReason | None = None
     for event in commit.events:
         if type(event) is GuildBanAdd and event.ban.user_id == user_id:

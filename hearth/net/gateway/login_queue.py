@@ -1,27 +1,27 @@
-"""Lets a crowd log in with little memory and time: in groups, and only so many at once."""
+"""Batches logins and limits their concurrency, to save CPU and memory in a login storm."""
 
 import asyncio
 from collections.abc import AsyncGenerator
 from contextlib import asynccontextmanager
 
 MAX_CONCURRENT_LOGINS = 128
-"""Maximum log-ins at once. Each takes 20 KiB until the owner has shown the user's presence."""
+"""Each login holds 20 KiB until the leader has published the user's presence."""
 
 SLOT_TIMEOUT_S = 2.0
-"""Time after which a log-in no longer counts, in seconds. Log-ins go on while no owner answers."""
+"""A slow login loses its slot after this time, so logins continue without a leader."""
 
 BATCH_THRESHOLD = 4
-"""If this many log-ins are in progress, further ones form groups."""
+"""Batching starts once this many logins are in progress."""
 
 BATCH_SIZE, BATCH_DELAY_S = 32, 0.1
-"""A group begins when it has this size, or after this many seconds.
+"""A batch starts when it is full or after this delay.
 
-Its log-ins share their statements and thread switches. Alone, each needs two fifths more time.
+Its logins share SQL statements and thread switches. Unbatched, each takes 40% longer.
 """
 
 
 class LoginQueue:
-    """The log-ins of one process. Only one of each user counts, so nobody can take all places."""
+    """Admission control for logins. A user takes one slot at most, so nobody can hog them."""
 
     def __init__(
         self,
@@ -32,13 +32,13 @@ class LoginQueue:
         self._slots = asyncio.Semaphore(max_concurrent)
         self._slot_timeout_s, self._batch_delay_s = slot_timeout_s, batch_delay_s
         self._users: set[int] = set()
-        """Users who have a place or wait for one."""
+        """Users who hold or await a slot."""
         self._batch: tuple[asyncio.Event, asyncio.TimerHandle] | None = None
-        """The start of the group that is forming, and its timer."""
+        """The open batch's release event and timer."""
         self._batch_size = 0
 
     async def wait_for_batch(self) -> None:
-        """Wait for other log-ins if a crowd is coming."""
+        """Under load, wait until the next batch is released."""
         if self._batch is None:
             if len(self._users) < BATCH_THRESHOLD:
                 return
@@ -57,7 +57,7 @@ class LoginQueue:
 
     @asynccontextmanager
     async def slot(self, user_id: int) -> AsyncGenerator[None]:
-        """Wait for a place, and keep it during the block."""
+        """Acquire a slot for the duration of the block."""
         if user_id in self._users:
             yield
             return

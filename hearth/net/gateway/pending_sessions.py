@@ -1,7 +1,7 @@
-"""Watches sessions that are about to join, so that their READY is up to date.
+"""Tracks sessions that are logging in, so that their READY is never stale.
 
-Reading everything that READY shows takes several steps of the event loop. Commits in between are
-noted here, and the reading starts again if READY would be wrong.
+Loading READY's data takes several event loop iterations. Commits in between are recorded here, and
+the data is reloaded if they affect it.
 """
 
 from collections.abc import Collection, Generator, Sequence
@@ -19,9 +19,9 @@ class PendingSession:
         self.joined_guilds: set[int] = set()
         """Guilds that the user joined."""
         self.dm_ids: Sequence[int] = ()
-        """Private channels whose copies the session needs."""
+        """DMs whose replicas the session needs."""
         self.is_stale = False
-        """Whether something changed that READY shows about the user."""
+        """Whether the user's READY data has changed."""
         self.presences: dict[int, Presence | None] = {}
         """Presences of friends that changed."""
         self.revoked = False
@@ -36,7 +36,7 @@ class PendingSessionRegistry:
 
     @contextmanager
     def watch(self, session: Session) -> Generator[PendingSession]:
-        """Note changes in the block. Join the session before the block ends, without an await."""
+        """Record changes in the block. Join the session before the block ends, without an await."""
         pending = PendingSession(session)
         pending_sessions = self._by_user.setdefault(session.user_id, {})
         pending_sessions[pending] = None
@@ -48,7 +48,7 @@ class PendingSessionRegistry:
                 del self._by_user[session.user_id]
 
     def for_user(self, user_id: int) -> Collection[PendingSession]:
-        """Return the arrivals of a user."""
+        """Return a user's pending sessions."""
         return self._by_user.get(user_id, ())
 
     def __bool__(self) -> bool:

@@ -1,4 +1,4 @@
-"""Tells the owner which sessions of this process are present, many of them in one call."""
+"""Reports the presences of this process's sessions to the leader in batches."""
 
 import asyncio
 
@@ -22,7 +22,7 @@ class _PendingPresence(Struct, frozen=True, gc=False):
     was_seen: bool
 
     def current(self) -> SessionPresence:
-        """Return it with the newest presence. An older one could undo a command of the client."""
+        """Return the latest presence. An older one could overwrite the client's update."""
         session = self.session
         put = None if self.gone else session.presence
         return SessionPresence(
@@ -31,7 +31,7 @@ class _PendingPresence(Struct, frozen=True, gc=False):
 
 
 class PresenceAnnouncer:
-    """The announcements of one process. They take effect in their order."""
+    """Sends presence updates in order."""
 
     def __init__(self, runtime: Runtime) -> None:
         self._runtime = runtime
@@ -40,7 +40,7 @@ class PresenceAnnouncer:
     def announce(
         self, session: Session, *, gone: bool = False, quiet: bool = False
     ) -> asyncio.Task[None]:
-        """Show a session's presence to others, or that it is `gone`. `quiet` tells no client.
+        """Publish a session's presence, or that it is `gone`. `quiet` suppresses the events.
 
         Other sessions share the returned task, so never cancel it.
         """
@@ -51,7 +51,7 @@ class PresenceAnnouncer:
         body = SessionPresences([each.current() for each in pending])
         try:
             await dispatch(self._runtime, OPERATIONS["set_session_presences"], SYSTEM, {}, body)
-        except ApiError:  # An owner of an earlier version takes one at a time.
+        except ApiError:  # Older leaders don't support batches.
             await asyncio.gather(*map(self._send_one, pending))
 
     async def _send_one(self, pending: _PendingPresence) -> None:

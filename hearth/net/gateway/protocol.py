@@ -1,7 +1,7 @@
-"""The protocol of one gateway connection, as a state machine without input or output.
+"""The gateway protocol as a sans-I/O state machine.
 
-`receive` takes one message and `tick` the time. Both return what the connection must do. Times are
-monotonic seconds. (Discord topics "Gateway" and "Opcodes and status codes".)
+`receive` takes a message and `tick` the time, in monotonic seconds. Both return an action for the
+connection. See Discord's "Gateway" and "Opcodes and status codes".
 """
 
 from typing import Annotated, Any
@@ -148,7 +148,7 @@ _resume = msgspec.json.Decoder(Resume)
 _seq = msgspec.json.Decoder(int | None)
 
 MAX_STORED_INT = (1 << 31) - 1
-"""Maximum of numbers that are saved with a session. Larger ones could not be written."""
+"""Upper bound for integers saved with a session. Larger ones could not be encoded."""
 
 
 class _IdentifyFields(Struct, frozen=True):
@@ -166,7 +166,7 @@ class _IdentifyFields(Struct, frozen=True):
 
 _identify = msgspec.json.Decoder(_IdentifyFields)
 _OPTIONAL_FIELDS = {each.name: each.type for each in fields(_IdentifyFields)[3:]}
-"""Fields of IDENTIFY that describe the client. An invalid value counts as left out."""
+"""IDENTIFY fields that only describe the client. Invalid values are ignored."""
 
 
 def parse_identify(d: bytes) -> Identify:
@@ -218,7 +218,7 @@ class GatewayProtocol:
         self._message_count = 0
 
     def restart(self) -> None:
-        """Accept IDENTIFY again, after the client was told that its session is invalid."""
+        """Allow another IDENTIFY after Invalid Session."""
         self.is_identified = False
 
     def receive(self, text: bytes, now: float) -> GatewayAction | None:

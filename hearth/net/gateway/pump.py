@@ -1,4 +1,4 @@
-"""Writes pending events, to a few sessions in each step of the event loop."""
+"""Writes queued events to sockets, a few sessions per event loop iteration."""
 
 import asyncio
 import logging
@@ -21,33 +21,33 @@ from hearth.net.gateway.websocket.codec import (
 logger = logging.getLogger(__name__)
 
 SESSIONS_PER_STEP = 64
-"""Sessions that are written to before the event loop gets its turn.
+"""Sessions written to before yielding to the event loop.
 
-A step takes less than a millisecond. Events that are committed between two steps join the writes
-of the sessions that still wait. Under load, this makes the writes larger.
+A step takes under a millisecond. Events committed between steps are coalesced into the remaining
+writes, so writes grow under load.
 """
 
 LARGE_BACKLOG = 64
-"""A session with more pending events gets a step of the event loop for itself."""
+"""A session with more pending events gets an event loop iteration for itself."""
 
 MIN_WAIT_S, MAX_WAIT_S = 0.001, 0.005
-"""Limits of one wait of a large fan-out for messages that are being stored, in seconds.
+"""Bounds on how long a large fan-out pauses for messages that are being stored.
 
-The log's writer gets the interpreter meanwhile, and the events of these messages join the remaining
-writes. A write takes nearly the same time for one event as for several.
+The pause gives the GIL to the log's writer, and lets those messages join the remaining writes. A
+write costs about the same for one event as for several.
 """
 
 WAIT_PER_WRITE_S = 0.000_005
-"""Seconds of waiting that each write earns. This limits the delay that a slow disk can cause."""
+"""Wait budget earned per write. It bounds the delay that a slow disk can cause."""
 
 _call = cast("Callable[[Callable[[bytes], None], bytes], None]", call)
 
 
 class WritePump:
-    """The sessions with pending events, in the order in which they got the first one.
+    """A FIFO queue of sessions with pending events.
 
-    `is_storing` returns whether messages wait for the log. Call `wake` once they are stored.
-    `expedite` tells the log that a fan-out waits for it.
+    `is_storing` returns whether log appends are pending. Call `wake` once they are stored.
+    `expedite` asks the log to flush because a fan-out is waiting.
     """
 
     def __init__(
@@ -59,20 +59,20 @@ class WritePump:
         self.dirty: deque[Session] = deque()
         """Sessions to write to. After appending one, set its `dirty`, and call `wake` later."""
         self._invalidate = invalidate
-        """Tells a session to identify again."""
+        """Tells a session to re-identify."""
         self._is_storing, self._expedite = is_storing, expedite
         self._pumping = False
         self._rounds = 0
         """Counts rounds. A round ends when sessions have left `dirty` and are written to."""
         self._budget_s = MAX_WAIT_S
         self._waiting: tuple[asyncio.TimerHandle, float] | None = None
-        """The timer of the present wait, and when the wait began."""
+        """The timer of the current wait, and when the wait began."""
         self._last_template: tuple[list[QueuedPayload], Compression | None, FrameTemplate] = (
             [],
             None,
             [],
         )
-        """The events and the encoding of the newest stencil, and that stencil."""
+        """The most recent frame template, with its events and encoding."""
 
     def send(self, session: Session, event: Payload | LazyPayload) -> None:
         """Append an event to one session."""
@@ -83,10 +83,10 @@ class WritePump:
             self.wake()
 
     def send_to_users(self, cohort: Cohort, event: Payload) -> None:
-        """Append an event to the people of a cohort. Call `wake` later."""
+        """Append an event to the users of a cohort. Call `wake` later."""
         for events in cohort.queues or cohort.build_queues():
             events.append(event)
-        # After another event in the same round, all of them wait already.
+        # An earlier event in this round has already marked them all dirty.
         if cohort.dirty_round != self._rounds:
             cohort.dirty_round, dirty = self._rounds, self.dirty
             for session in cohort.sessions:
@@ -95,7 +95,7 @@ class WritePump:
                     dirty.append(session)
 
     def wake(self) -> None:
-        """Write in the next step of the event loop, if a session waits."""
+        """Write in the next event loop iteration, if a session waits."""
         if self._pumping:
             if self._waiting is not None and not self._is_storing():
                 self._end_wait()
@@ -120,9 +120,9 @@ class WritePump:
         asyncio.get_running_loop().call_soon(self._step)
 
     def _step(self) -> None:
-        """Collect the pieces of some sessions' frames, then write them all.
+        """Build the frames for a batch of sessions, then write them all.
 
-        Python and the kernel push each other out of the processor's caches if they alternate.
+        Alternating between Python and the kernel would thrash the CPU caches.
         """
         self._pumping = False
         before = len(self.dirty)
@@ -173,7 +173,7 @@ class WritePump:
         """Write each session's frames, and empty the three lists.
 
         Pieces are joined just before their write. All writes then use the same memory, which stays
-        in the processor's cache.
+        in the CPU's cache.
         """
         self._rounds += 1
         remaining = iter(writes)
@@ -186,7 +186,9 @@ class WritePump:
         del sessions[:], writes[:], frames[:]
 
     def _write_alone(self, session: Session) -> bool:
-        """Write the events of one session; return whether this step has time for further ones."""
+        """Write the events of one session; return whether this step has time for additional
+        ones.
+        """
         is_small = session.unsent <= LARGE_BACKLOG
         try:
             session.flush()
@@ -195,6 +197,6 @@ class WritePump:
         return is_small
 
     def _fail(self, session: Session) -> None:
-        # An event that cannot be encoded fails at every try, and must not stop the others.
+        # An event that cannot be encoded would fail forever, and must not block other sessions.
         logger.exception("session failed session=%s", session.id)
         self._invalidate(session)

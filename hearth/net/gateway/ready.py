@@ -1,7 +1,4 @@
-"""Events for one session: READY, GUILD_CREATE, and the answers to its commands.
-
-(Discord topic "Gateway events": Ready, Guild Create, Guild Members Chunk, Rate Limited.)
-"""
+"""Builds per-session events: READY, GUILD_CREATE, GUILD_MEMBERS_CHUNK and RATE_LIMITED."""
 
 from typing import Any
 
@@ -38,7 +35,7 @@ MEMBERS_PER_CHUNK = 1000
 """Maximum members in one GUILD_MEMBERS_CHUNK."""
 
 _INTENT_FLAGS = {Intent[name]: pair for name, pair in PRIVILEGED_INTENT_FLAGS.items()}
-"""The application flags that allow a privileged intent. One of two is enough."""
+"""The two application flags for each privileged intent. Either one allows it."""
 
 _encode = msgspec.json.Encoder().encode
 
@@ -67,9 +64,9 @@ def build_ready(
     user_data: ReadyUserData,
     dms: list[DmChannelObject],
 ) -> list[LazyPayload]:
-    """Return the READY of a session. For people it has complete guilds, for bots only their IDs.
+    """Return the READY of a session. For users it has complete guilds, for bots only their IDs.
 
-    READY_SUPPLEMENTAL follows if a person's client wants it.
+    READY_SUPPLEMENTAL follows if a user's client wants it.
     """
     supplemental: dict[str, Any] = {}
 
@@ -151,7 +148,7 @@ def guild_object_for(session: Session, aggregate: Aggregate) -> dict[str, Any]:
     else:
         members = [own]
     if not all_members and bot and session.intents & VOICE_STATES:
-        # People in visible voice channels are always shown as members.
+        # Users in visible voice channels are always shown as members.
         included = {member.user_id for member in members}
         members += [
             snapshot.members[state.user_id]
@@ -185,7 +182,7 @@ def guild_object_for(session: Session, aggregate: Aggregate) -> dict[str, Any]:
 
 
 def can_request_members(session: Session, request: RequestGuildMembers) -> bool:
-    """Return whether opcode 8 is answered. Requesting all members needs their intent."""
+    """Return whether opcode 8 is allowed. Requesting all members needs GUILD_MEMBERS."""
     return not request.wants_all or bool(session.intents & MEMBERS)
 
 
@@ -233,7 +230,7 @@ def _chunk(
 def build_rate_limited(
     op: int, body: Struct, guild_id: int | str | None, exc: ApiError
 ) -> Payload | None:
-    """Return RATE_LIMITED for a refused command, or None if the refusal has another cause."""
+    """Return RATE_LIMITED for a rejected command, or None if the error has another cause."""
     retry_after = exc.extra.get("retry_after")
     if retry_after is None:
         return None

@@ -1,4 +1,4 @@
-"""Renders the parts of a guild that are the same for everybody who sees the same channels.
+"""Renders the parts of a guild that are the same for everyone who sees the same channels.
 
 If thousands of members log in together, these parts are encoded once.
 """
@@ -17,7 +17,7 @@ from hearth.core.voice.soundboard import sound_object
 from hearth.runtime.aggregate import Aggregate, RenderedGuild
 
 MAX_CACHE_ENTRIES = 8
-"""Maximum sets of visible channels whose parts a guild keeps."""
+"""Maximum cached renderings per guild, one for each set of visible channels."""
 
 _encode = msgspec.json.Encoder().encode
 

@@ -1,4 +1,4 @@
-"""The parts of READY that only people get: friends, notes, settings, read markers and sessions.
+"""The parts of READY that only users get: friends, notes, settings, read states and sessions.
 
 Clients choose the form by `capabilities` in IDENTIFY (discord-userdoccers). Without capabilities,
 READY has everything, with each user object in its place.
@@ -57,13 +57,13 @@ PRIORITIZED = Capability.PRIORITIZED_READY_PAYLOAD | Capability.DEDUPE_USER_OBJE
 
 
 class ReadyUserData(Struct):
-    """The data for a person's READY, beside guilds and private channels."""
+    """A user's READY data, apart from guilds and DMs."""
 
     personal: UserState = UserState()
     settings: dict[str, Any] = {}
     notifications: list[NotificationSettingsObject] = []
     read_states: list[ReadStateObject] = []
-    """The read markers of all channels. READY has only those of visible channels."""
+    """The read states of all channels. READY has only those of visible channels."""
     presences: dict[int, Presence | None] = {}
     """The presences of friends, and of the other users of open DMs."""
     sessions: list[SessionObject] = []
@@ -77,7 +77,7 @@ class ReadyUserData(Struct):
 async def load_user_data(
     runtime: Runtime, user_id: int, aggregates: list[Aggregate], login_data: ReadyData
 ) -> ReadyUserData:
-    """Read the data for a person's READY that is not in `login_data`."""
+    """Read the data for a user's READY that is not in `login_data`."""
     personal = login_data.personal
     ids = {recipient.user_id for each in login_data.private for recipient in each.recipients}
     await runtime.load_users(
@@ -95,9 +95,9 @@ async def load_user_data(
 
 
 async def send_operator_alerts(runtime: Runtime, login_data: ReadyData) -> None:
-    """Let the alerts of the server follow READY, if the person is an operator."""
+    """Send the server's alerts after READY if the user is an operator."""
     if login_data.account is not None and login_data.account.operator:
-        with suppress(ApiError):  # There is no owner now. The next one sends them.
+        with suppress(ApiError):  # There is no leader now. The next one sends them.
             await dispatch(
                 runtime, OPERATIONS["show_alerts"], SYSTEM, {"user_id": login_data.account.user_id}
             )
@@ -110,7 +110,7 @@ def add_live_state(
     presence: PresencePut,
     changed: Mapping[int, Presence | None],
 ) -> None:
-    """Add the present sessions, and the presences that changed since `load_user_data` began.
+    """Add the current sessions, and the presences that changed since `load_user_data` began.
 
     If the user's aggregate is in another process, SESSIONS_REPLACE tells of other sessions later.
     """
@@ -180,10 +180,10 @@ def _visible_read_states(
     user_data: ReadyUserData,
     dms: list[DmChannelObject],
 ) -> list[ReadStateObject]:
-    """Return the read markers of channels whose messages the person can read.
+    """Return the read states of channels whose messages the user can read.
 
-    A mention of everyone also counts for members who cannot read it. In a thread, mentions
-    count for its members only. Archived threads have no markers here.
+    A mention of everyone also counts for members who cannot read it. In a thread, mentions count
+    for its members only. Archived threads have no markers here.
     """
     visible_ids = {each.id for each in dms}
     for aggregate in aggregates:

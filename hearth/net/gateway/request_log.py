@@ -1,4 +1,4 @@
-"""Notes in a bot's request log why the gateway closed its connection or ignored a command."""
+"""Records in a bot's request log why the gateway closed its connection or ignored a command."""
 
 from collections.abc import Sequence
 from contextlib import suppress
@@ -42,7 +42,7 @@ class _LoginPayload(msgspec.Struct):
 
 
 def record_close(runtime: Runtime, bot_id: int, code: int, details: Sequence[str] = ()) -> None:
-    """Note that the gateway closes a connection of a bot, if the bot is the cause."""
+    """Record that the gateway closes a connection of a bot, if the bot is the cause."""
     if code in _REMEDIES:
         reason, remedy = protocol.CLOSE_REASONS[code], _REMEDIES[code]
         log_failure(
@@ -51,7 +51,7 @@ def record_close(runtime: Runtime, bot_id: int, code: int, details: Sequence[str
 
 
 def record_disallowed_intents(runtime: Runtime, bot_id: int, intents: int, flags: int) -> None:
-    """Note the privileged intents that a bot requested without the flags for them."""
+    """Record the privileged intents that a bot requested without the flags for them."""
     names = [
         name
         for name, pair in PRIVILEGED_INTENT_FLAGS.items()
@@ -61,7 +61,7 @@ def record_disallowed_intents(runtime: Runtime, bot_id: int, intents: int, flags
 
 
 def record_ignored_member_request(runtime: Runtime, bot_id: int) -> None:
-    """Note that a request for members is ignored, because the session lacks an intent."""
+    """Record that a request for members is ignored, because the session lacks an intent."""
     log_failure(
         runtime,
         bot_id,
@@ -80,8 +80,8 @@ def extract_token(message: bytes) -> str | None:
 
 
 async def record_failed_login(runtime: Runtime, token: str, code: int) -> None:
-    """Note a refused Identify or Resume, if the token is or was that of a bot."""
-    with suppress(ApiError):  # The database is away.
+    """Record a rejected Identify or Resume, if the token is or was that of a bot."""
+    with suppress(ApiError):  # The database is unavailable.
         bot_id = await find_application_by_token(runtime, token)
         if bot_id is not None:
             record_close(runtime, bot_id, code)

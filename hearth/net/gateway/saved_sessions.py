@@ -1,11 +1,11 @@
-"""Saves the sessions at an orderly stop, so that clients can resume after the restart.
+"""Saves sessions on graceful shutdown, so that clients can resume after the restart.
 
-The file has one table of distinct payloads, and for each session its values and the indices of its
-events. It is used once. After a crash there is no file, and clients identify again.
+The file holds a table of distinct payloads, and each session's fields and event indexes. It is used
+once. After a crash there is no file, and clients identify again.
 
-With a shelf, this content is there, and the file has only its random name. The file still decides
-whether the sessions are valid: a replica could bring back a value that was used already. A cluster
-has a row of its database in place of the file: see `server/cluster/saved_sessions.py`.
+With a shared cache, the data goes there and the file holds only its random key. The file still
+decides validity, because a cache replica could resurrect a used value. A cluster uses a database
+row instead: see `server/cluster/saved_sessions.py`.
 """
 
 import asyncio
@@ -36,10 +36,10 @@ from hearth.runtime.dispatch import dispatch
 logger = logging.getLogger(__name__)
 
 SessionFinder = Callable[[str], Awaitable[bytes]]
-"""Gets the ID of a session. Returns nothing unless another worker has the session."""
+"""Looks up a session ID in the other workers. Returns empty bytes if none has it."""
 
 FIND_TIMEOUT_S = 2.0
-"""Time for the other workers to answer that, in seconds. The whole server waits meanwhile."""
+"""Timeout for that lookup, which blocks the whole server."""
 
 
 class SavedSession(Struct, array_like=True):
@@ -77,10 +77,10 @@ FORMAT = 1
 CACHE_GROUP = "sessions"
 
 CACHE_POINTER_PREFIX = b"shelved "
-"""The beginning of a file whose content is the name of a value on the shelf."""
+"""Marks a file that holds a shared cache key instead of the sessions."""
 
 CACHE_TIMEOUT_S = 2.0
-"""Seconds for storing sessions on the shelf. Afterwards they go into the file."""
+"""Timeout for writing to the shared cache. The file is the fallback."""
 
 
 EVENT_WITH_TOKEN = "INTERACTION_CREATE"  # noqa: S105 - the name of an event
@@ -103,7 +103,7 @@ class PayloadTable:
         self._indexes: dict[int, int] = {}
 
     def add_events(self, session: Session) -> list[int]:
-        """Add the events of a session; return their places in the table."""
+        """Add a session's events, and return their indexes."""
         found: list[int] = []
         for event in session.events:
             payload = event if isinstance(event, Payload) else event.payload
@@ -116,7 +116,7 @@ class PayloadTable:
 
 
 def dump_session(gateway: Gateway, session: Session, indexes: list[int]) -> SavedSession:
-    """Return a session with the places of its events in a table of payloads."""
+    """Serialize a session, given its events' indexes in a `PayloadTable`."""
     return SavedSession(
         session.id,
         session.user_id,
@@ -142,7 +142,7 @@ def load_session(saved: SavedSession, payloads: Sequence[Payload]) -> Session:
         saved.id,
         saved.user_id,
         saved.token,
-        # This version may send people more events than the version that saved the session.
+        # This version may send users more events than the version that saved the session.
         intents=saved.intents if saved.bot else USER_INTENTS,
         bot=saved.bot,
         shard=saved.shard,
@@ -156,13 +156,13 @@ def load_session(saved: SavedSession, payloads: Sequence[Payload]) -> Session:
 
 
 async def save(gateway: Gateway, path: Path, cache: SharedCache | None = None) -> None:
-    """Write all sessions to the shelf or to `path`. If writing fails, there is no file."""
+    """Write all sessions to the shared cache or to `path`. If writing fails, there is no file."""
     if _write(path, await pack(gateway, collect_voice_states(gateway.runtime), cache)):
         logger.info("saved sessions=%d", len(gateway.sessions))
 
 
 async def pack(gateway: Gateway, voice: list[SavedVoiceStates], cache: SharedCache | None) -> bytes:
-    """Return all sessions and these voice states, or their name if the shelf has taken them."""
+    """Return the encoded sessions and voice states, or their key in the shared cache."""
     table = PayloadTable()
     sessions = [
         dump_session(gateway, session, table.add_events(session))
@@ -198,12 +198,12 @@ def _write(path: Path, content: bytes) -> bool:
 
 
 def path(data: Path, worker: int) -> Path:
-    """Return the file for the sessions of a worker. The owner's number is 0."""
+    """Return the file for the sessions of a worker. The leader's number is 0."""
     return data / (f"sessions-{worker}" if worker else "sessions")
 
 
 def paths(data: Path) -> list[Path]:
-    """Return the files of all workers that have saved sessions, the owner's first."""
+    """Return the files of all workers that have saved sessions, the leader's first."""
     return sorted(found for found in data.glob("sessions*") if found.suffix != ".new")
 
 
@@ -217,7 +217,7 @@ def _read_once(path: Path) -> bytes | None:
 
 
 async def _resolve_content(packed: bytes, cache: SharedCache | None) -> bytes | None:
-    """Return the saved sessions. The shelf gives them only once."""
+    """Return the saved data, removing it from the shared cache if it is there."""
     if not packed.startswith(CACHE_POINTER_PREFIX):
         return packed
     try:
@@ -246,20 +246,20 @@ async def unpack(
 ) -> None:
     """Restore sessions without a connection, then voice states. Each part is a result of `pack`.
 
-    People stay in voice if their session is restored, or if `find` says that it goes on elsewhere.
+    Users stay in voice if their session is restored, or if `find` says that it goes on elsewhere.
     """
     voice: dict[int, SavedVoiceStates] = {}
     for packed in parts:
         if (data := await _decode_file(gateway, packed, cache)) is not None:
             await _restore_sessions(gateway, data)
             logger.info("restored sessions=%d", len(gateway.sessions))
-            # Each worker has saved the voice states of its aggregates, and the owner those of all.
+            # Each worker has saved the voice states of its aggregates, and the leader those of all.
             voice = {saved_voice.home_id: saved_voice for saved_voice in data.voice} | voice
     states = [state for saved_voice in voice.values() for state in saved_voice.states]
     live = await _find_live_sessions(gateway, {state.session for state in states}, find)
     for saved_voice in voice.values():
         staying = [state.user_id for state in saved_voice.states if state.session in live]
-        with suppress(ApiError):  # An aggregate that is gone.
+        with suppress(ApiError):  # The aggregate may have been deleted.
             params: dict[str, int | str] = {"home_id": saved_voice.home_id}
             request = RestoreVoiceRequest(saved_voice, staying)
             await dispatch(gateway.runtime, OPERATIONS["restore_voice"], SYSTEM, params, request)
@@ -298,7 +298,7 @@ async def _restore_sessions(gateway: Gateway, data: SessionFile) -> None:
         gateway.hub.await_resume(session, runtime.clock.now())
         gateway.hub.subscriptions.restore(session, saved.follows)
         if saved.present:
-            # If the session does not return, its user goes offline, and others are told.
+            # Its user is shown as offline if the client does not resume.
             session.present = True
             gateway.announce(session, quiet=True)
 
@@ -306,7 +306,7 @@ async def _restore_sessions(gateway: Gateway, data: SessionFile) -> None:
 async def _find_live_sessions(
     gateway: Gateway, session_ids: set[str], find: SessionFinder | None
 ) -> set[str]:
-    """Return those of the sessions that this process or another one has."""
+    """Return the session IDs that exist in any process."""
     found = session_ids & gateway.sessions.keys()
 
     async def look_up(find: SessionFinder, session_id: str) -> None:

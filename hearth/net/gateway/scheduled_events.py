@@ -1,4 +1,4 @@
-"""Tells sessions about the scheduled events that they gain and lose with the sight of channels."""
+"""Reveals and hides scheduled events when channel visibility changes."""
 
 from collections.abc import Collection, Sequence
 
@@ -29,7 +29,7 @@ def visibility_events(
 def send_moves(
     router: EventRouter, aggregate: Aggregate, guild: GuildSessions, commit: Commit
 ) -> None:
-    """Take an event that moved from those who cannot see it now, and give it to those who can."""
+    """When an event moves, delete it for its old viewers and create it for its new ones."""
     for event in commit.events:
         if isinstance(event, ScheduledEventUpdate) and event.moved is not None:
             deleted, created = (

@@ -1,7 +1,6 @@
-"""A gateway session: its events, which of them were sent, and how it is resumed.
+"""A gateway session: its event queue and resume buffer (Discord's "Gateway: Resuming").
 
-A session knows nothing of its connection but a function `write` (Discord topic "Gateway",
-"Resuming").
+A session knows its connection only as a `write` function.
 """
 
 from bisect import bisect_right
@@ -24,10 +23,10 @@ MAX_BYTES = 4 * 1024 * 1024
 """Maximum events that a session keeps. It ends if more are unsent; old sent events are dropped."""
 
 STALL_TIMEOUT_S = 20.0
-"""Time without progress after which a connection is cut. Its session can be resumed."""
+"""A connection without write progress for this long is aborted. Its session can resume."""
 
 RESUME_TIMEOUT_S = 300.0
-"""Time for which a session without a connection can be resumed."""
+"""How long a detached session can be resumed."""
 
 
 ONLINE = PresencePut()
@@ -78,9 +77,9 @@ QueuedPayload = Payload | LazyPayload
 
 
 class Cohort:
-    """Sessions that see the same channels, and have access to the same messages.
+    """Sessions that see the same channels and can access the same messages.
 
-    `visible` and `readable` have bit i set for channel i of the views.
+    `visible` and `readable` are bit sets over the channels of the `VisibilityIndex`.
     """
 
     __slots__ = (
@@ -112,20 +111,18 @@ class Cohort:
         self.bots: dict[Session, None] = {}
         """Those of `sessions` that belong to bots."""
         self.queues: Sequence[list[QueuedPayload]] = ()
-        """The `events` lists of people's sessions. Empty until `build_queues` runs."""
+        """The `events` lists of users' sessions. Empty until `build_queues` runs."""
         self.dirty_round = -1
-        """The pump's count of rounds when it last marked these people's sessions as `dirty`."""
+        """The pump round in which these user sessions were last marked dirty."""
         self.update_visibility(visibility)
 
     def add(self, session: "Session") -> None:
-        """Add a session."""
         self.sessions[session] = None
         if not session.is_user:
             self.bots[session] = None
         self.queues, self.dirty_round = (), -1
 
     def remove(self, session: "Session") -> None:
-        """Remove a session, if it is here."""
         self.sessions.pop(session, None)
         self.bots.pop(session, None)
         self.queues = ()
@@ -150,9 +147,9 @@ class Cohort:
 class Session:
     """One client's events, numbered from 1 without gaps.
 
-    `events` is both the queue and the buffer for resuming. Its first event has the number
-    `base + 1`; the client acknowledged all earlier ones. Events up to `sent` were written to the
-    present connection.
+    `events` is both the queue and the buffer for resuming. Its first event has the number `base +
+    1`; the client acknowledged all earlier ones. Events up to `sent` were written to the current
+    connection.
     """
 
     __slots__ = (
@@ -193,7 +190,7 @@ class Session:
         self.token = token
         self.intents = intents
         self.is_user = not bot
-        """Whether all visible events are sent, as to people. Bots get events by intent."""
+        """Users receive all visible events, and bots only those of their intents."""
         self.shard = shard
         self.client = client
         self.cohorts: tuple[Cohort, ...] = ()
@@ -275,7 +272,7 @@ class Session:
         return True
 
     def trim(self) -> bool:
-        """Drop old events above the limits; return False if unsent ones are too many."""
+        """Drop old events above the limits. Return False if too many are unsent."""
         events = self.events
         if len(events) <= MAX_EVENTS and sum(map(_size, events)) <= MAX_BYTES:
             return True

@@ -1,7 +1,7 @@
-"""Finds the sessions that see a thread, and tells them about threads and their members.
+"""Routes thread events, and events inside threads, to the sessions that can see them.
 
-A public thread has the audience of its channel. A private one has its members and the moderators of
-its channel. Threads are no part of `VisibilityIndex`, so that they neither split nor regroup
+A public thread has its channel's audience. A private one is visible to its members and the
+channel's moderators. Threads are not in the `VisibilityIndex`, so they never split or regroup
 cohorts.
 """
 
@@ -39,7 +39,7 @@ _encode = msgspec.json.Encoder().encode
 def initial_threads(session: Session, aggregate: Aggregate) -> list[ThreadObject | Raw]:
     """Return the threads of a guild for READY and GUILD_CREATE.
 
-    Bots get all active threads that they see. People get those that they have joined, so that the
+    Bots get all active threads that they see. Users get those that they have joined, so that the
     threads of others cost them nothing.
     """
     snapshot, user_id = aggregate.snapshot, session.user_id
@@ -62,10 +62,10 @@ def _thread_json(thread: Thread) -> Raw:
 def diff_private_thread_access(
     before: Snapshot, after: Snapshot, visibility: VisibilityIndex, sessions: Iterable[Session]
 ) -> list[tuple[Session, list[int], list[int]]]:
-    """Return (session, channel IDs gained, channel IDs lost) for the sight of all private threads.
+    """Return (session, gained, lost) for channels where moderators see all private threads.
 
-    Only channels count that have such threads and stay visible. Call this before regrouping,
-    because members change in place, and only the cohorts still know the former roles.
+    This covers only channels that have such threads and stay visible. Call it before regrouping:
+    members change in place, so only the cohorts still know the previous roles.
     """
     private = (thread.channel for thread in after.threads.values())
     ids = {each.parent_id or 0 for each in private if each.type == ChannelType.PRIVATE_THREAD}
@@ -143,7 +143,7 @@ class ThreadEventRouter:
         ]
 
     def route(self, event: ThreadEvent, aggregate: Aggregate, guild: GuildSessions) -> None:
-        """Tell the sessions that see a thread, and its members what only they need to know."""
+        """Send a thread event to its viewers, and membership details to its members."""
         snapshot = aggregate.snapshot
         assert snapshot is not None
         thread = snapshot.thread(event.thread_id)
@@ -178,7 +178,7 @@ class ThreadEventRouter:
         aggregate: Aggregate,
         guild: GuildSessions,
     ) -> None:
-        """Tell of joined and removed members. These users need no intent to hear of themselves."""
+        """Send membership changes. The affected users receive them without the members intent."""
         added, still_visible = set(event.added), set(viewers)
         for session in () if event.founding else viewers:
             if session.user_id in added:
@@ -218,9 +218,9 @@ class ThreadEventRouter:
     def send_access_change(
         self, session: Session, aggregate: Aggregate, gained: list[int], lost: list[int]
     ) -> None:
-        """Tell a session that it now sees all private threads of channels, or no longer does.
+        """Update a session that gained or lost access to all private threads of some channels.
 
-        A bot gets the channels' threads anew. A person's client only forgets the hidden ones.
+        A bot gets a full thread list sync. A user only gets deletions for the hidden threads.
         """
         snapshot, user_id, parent_ids = aggregate.snapshot, session.user_id, gained + lost
         assert snapshot is not None
@@ -238,7 +238,7 @@ class ThreadEventRouter:
     def _send(
         self, sessions: Iterable[Session], event: Event, aggregate: Aggregate, intent: int = 0
     ) -> None:
-        """Tell those of `sessions` that have the event's intent, or else the given one."""
+        """Send an event to the sessions that have `intent`, which defaults to the event's own."""
         payload: Payload | None = None
         for session in sessions:
             if session.intents & (intent or event.intent):

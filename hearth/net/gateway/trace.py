@@ -1,7 +1,7 @@
-"""Logs the frames of gateway connections at level debug: opcode, event name and size.
+"""Debug logging of gateway frames: opcode, event name and size.
 
-Contents and tokens are never logged. If the level is higher, nothing here costs time: sessions then
-write to their transport directly.
+Content and tokens are never logged. Above debug level this costs nothing, because sessions write
+directly to their transport.
 """
 
 import logging
@@ -22,7 +22,7 @@ class _Opcode(Struct):
 
 
 def log_received(data: bytes, session: Session | None) -> None:
-    """Log a message of a client."""
+    """Log an incoming message."""
     if logger.isEnabledFor(logging.DEBUG):
         try:
             op = str(msgspec.json.decode(data, type=_Opcode).op)
@@ -32,7 +32,7 @@ def log_received(data: bytes, session: Session | None) -> None:
 
 
 def log_sent(op: int, d: bytes, session: Session | None) -> None:
-    """Log a payload to a client that is no event."""
+    """Log an outgoing non-dispatch payload."""
     logger.debug("> op=%d bytes=%d session=%s", op, len(d), _name(session))
 
 

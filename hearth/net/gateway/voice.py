@@ -1,4 +1,4 @@
-"""Tells sessions who is in voice, and knows which sessions brought their users there."""
+"""Routes voice state events, and tracks which sessions have joined voice."""
 
 from collections.abc import Callable, Generator, Iterable, Mapping, Sequence
 from contextlib import contextmanager, suppress
@@ -22,7 +22,7 @@ _encode = msgspec.json.Encoder().encode
 
 
 class VoiceSessionTracker:
-    """The voice channels into which the sessions of this process brought their users."""
+    """Tracks where this process's sessions are in voice."""
 
     def __init__(
         self,
@@ -36,12 +36,12 @@ class VoiceSessionTracker:
         self._sessions = sessions
         self._by_user = by_user
         self._joined: dict[str, dict[int, None]] = {}
-        """The aggregates in which each session brought its user into voice, by session ID."""
+        """The aggregates where each session is in voice, by session ID."""
         self._leaving: list[tuple[str, int]] = []
-        """Session ID and aggregate of each request to leave that the owner has not answered yet."""
+        """Leave requests in flight, as (session ID, aggregate ID)."""
 
     def apply_commit(self, commit: Commit) -> None:
-        """Note from a commit which session brought its user where."""
+        """Track the voice joins and leaves in a commit."""
         for entity in commit.delete:
             if isinstance(entity, VoiceState) and entity.session in self._joined:
                 self._joined[entity.session].pop(entity.home_id, None)
@@ -55,7 +55,7 @@ class VoiceSessionTracker:
                     self._leave_other_channels(entity)
 
     def _leave_other_channels(self, state: VoiceState) -> None:
-        """Make a person leave the earlier voice channel. Bots can be in several guilds."""
+        """Make a user leave the earlier voice channel. Bots can be in several guilds."""
         for session in self._by_user.get(state.user_id, ()):
             for aggregate_id in list(self._joined.get(session.id, ())) if session.is_user else ():
                 if aggregate_id != state.home_id:
@@ -64,7 +64,7 @@ class VoiceSessionTracker:
                     )
 
     def leave(self, session: Session, *, calls: bool = False) -> None:
-        """Take a session's user out of voice, or with `calls` out of private calls only."""
+        """Disconnect a session from voice. With `calls`, only from DM calls."""
         for aggregate_id in list(self._joined.get(session.id, ())):
             aggregate = self._runtime.aggregates.get(aggregate_id)
             if calls and aggregate is not None and aggregate.snapshot and aggregate.snapshot.guild:
@@ -82,7 +82,7 @@ class VoiceSessionTracker:
 
     @contextmanager
     def leaving(self, session: Session, aggregate_id: int) -> Generator[None]:
-        """Note that a session asks to leave voice in an aggregate during the block."""
+        """Record that a session asks to leave voice in an aggregate during the block."""
         self._leaving.append((session.id, aggregate_id))
         try:
             yield
@@ -90,9 +90,10 @@ class VoiceSessionTracker:
             self._leaving.remove((session.id, aggregate_id))
 
     def active_calls(self) -> set[tuple[str, int]]:
-        """Return session ID and aggregate of each place in voice that a new owner should continue.
+        """Return the (session ID, aggregate ID) pairs that a new leader should adopt.
 
-        Places with an open request to leave are forgotten: that owner finds nothing to end.
+        Pairs with a leave request in flight are dropped, because that leader would have nothing to
+        remove.
         """
         for session_id, aggregate_id in self._leaving:
             self._joined.get(session_id, {}).pop(aggregate_id, None)
@@ -103,7 +104,7 @@ class VoiceSessionTracker:
         }
 
     def session_ids(self) -> list[str]:
-        """Return the IDs of the sessions that have brought their users into voice."""
+        """Return the IDs of the sessions that are in voice."""
         return [*self._joined]
 
     def forget(self, session: Session) -> list[int]:
@@ -111,12 +112,12 @@ class VoiceSessionTracker:
         return [*self._joined.pop(session.id, ())]
 
     def adopt(self, session: Session, aggregate_ids: Iterable[int]) -> None:
-        """Take over a session that another process had, with its user's places in voice."""
+        """Adopt a transferred session, with the aggregates where it is in voice."""
         if found := dict.fromkeys(aggregate_ids):
             self._joined[session.id] = found
 
     def send_to_session(self, event: VoiceServerUpdate) -> None:
-        """Tell the session that connects for voice where to connect."""
+        """Send the voice endpoint and token to the session that requested them."""
         session = self._sessions.get(event.session)
         if session is not None and session.user_id == event.user:
             self._send(

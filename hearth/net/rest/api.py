@@ -47,7 +47,7 @@ from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import PublicScope
 
 API_PATH = re.compile(r"/api(?:/v(\d+))?(/.*)$")
-"""The paths of the API: the version, if there is one, and the path of the operation."""
+"""Captures the optional API version and the operation's path."""
 
 ROUTE_CACHE_SIZE = 512
 MAX_CACHED_PATH_LENGTH = 108
@@ -68,36 +68,35 @@ _HEADER_PARAMS = {
     "proof": "X-Hearth-Proof",
     "properties": "X-Super-Properties",
 }
-"""The headers that operations can get as parameters."""
+"""Context parameters that come from request headers."""
 
 _GATEWAY_OPERATIONS = frozenset({"get_gateway", "get_bot_gateway"})
 
 _ACCOUNT_PATHS = "/auth/", "/users/@me", "/applications/"
-"""Operations that need facts about the client, because they check an identity."""
+"""Writes under these paths verify an identity, so they get details about the client."""
 
 
 class Route(Struct, frozen=True, gc=False, kw_only=True):
-    """Everything that follows from the method and the path of a request."""
+    """Everything that depends only on a request's method and path, and can be cached."""
 
     operation: Operation
     raw_params: Mapping[str, str]
-    """The parameters in the path, as text."""
+    """The path parameters as strings."""
     params: dict[str, Any] | None
-    """The same with their types, or None if one is invalid."""
+    """The parsed path parameters, or None if one is invalid."""
     context_params: tuple[str, ...]
-    """The names of further parameters, which are facts about the request."""
+    """Names of the extra parameters taken from the request, such as the client's IP address."""
     is_json: bool
-    """Whether every response is an `ApiResponse`."""
+    """Whether the response is always JSON or empty, which the fast path requires."""
     allows_cors: bool
-    """Whether pages of other sites may read the response."""
+    """Whether the response gets CORS headers."""
 
 
 class RestApi:
-    """The HTTP API of one process.
+    """Routes, authenticates and decodes API requests.
 
-    `count_request` counts the request of a user against the limit over all operations. `client_ip`
-    returns the address of a request's client, and `gateway_url` the URL of the gateway for this
-    client.
+    `count_request` charges the caller's global rate limit. `client_ip` and `gateway_url` are
+    callbacks because they depend on the reverse proxy settings.
     """
 
     def __init__(
@@ -192,7 +191,7 @@ class RestApi:
         params: dict[str, Any],
         check: PermissionCheck,
     ) -> RequestContent:
-        """Return the content of a request. This is the dispatcher's `Reader`."""
+        """Decode the request. The dispatcher calls this as its `RequestReader`."""
         runtime = self._runtime
         content = RequestContent()
         reason_header = request.headers.get("X-Audit-Log-Reason")
@@ -244,7 +243,7 @@ def _always_returns_json(operation: Operation, path: str) -> bool:
 
 
 def _context_params_for(operation: Operation) -> tuple[str, ...]:
-    """Return the names of the facts about a request that an operation gets as parameters."""
+    """Return the names of the context parameters that an operation receives."""
     names: list[str] = []
     if not operation.scope.token_in_path and issubclass(operation.scope, PublicScope):
         names += ["address", "client"] if operation.name in oauth.TOKEN_ROUTES else ["address"]

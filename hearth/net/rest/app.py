@@ -1,4 +1,4 @@
-"""Answers HTTP requests: finds the part of the server that each path belongs to."""
+"""The top-level HTTP handler: routes each path to the API, a gateway, files or the client."""
 
 import asyncio
 import hmac
@@ -86,7 +86,7 @@ SETUP_PATH = "/setup"
 
 MAX_BODY_BYTES = 1024 * 1024
 CONNECTION_RETRY_AFTER_S = 5.0
-"""Time to wait for an address with too many gateway connections."""
+"""Retry delay for an IP address with too many gateway connections."""
 
 VoiceProtocolFactory = Callable[
     [asyncio.Transport, VoiceClientInfo, Callable[[], None]], asyncio.Protocol
@@ -101,12 +101,11 @@ ROLES = ("gateway", "rest", "voice", "jobs")
 
 
 class HttpApp:
-    """The HTTP server of one process.
+    """One process's HTTP application.
 
-    `count` counts the request of a user against the limit over all operations. `limiter` has the
-    gateway's connections by address. `unready` returns why the server should get no requests now,
-    or None. `report` returns the metrics of the whole server, and `metrics_token` opens them to
-    other machines.
+    `count` charges a caller's global rate limit, and `limiter` counts gateway connections per IP
+    address. `unready` returns why the server is not ready, or None. `report` returns the whole
+    server's metrics, which remote clients can read with `metrics_token`.
     """
 
     def __init__(
@@ -131,7 +130,7 @@ class HttpApp:
         self.draining = False
         """Whether each response is the last one on its connection."""
         self.voice: VoiceProtocolFactory | None = None
-        """Makes the connections to the voice gateway, once the address for media is known."""
+        """Creates voice gateway connections. Set once the media address is known."""
         self.voice_ip = ""
         """The address for bots' media. If empty, it is the address that the bot connected to."""
         self.same_address = True
@@ -143,7 +142,7 @@ class HttpApp:
         self._unready = unready
         self.trust = TrustPage()
         self.setup: Callable[[web.BaseRequest], Awaitable[web.Response]] | None = None
-        """Answers the setup page while a new server has one."""
+        """Handles the setup page until a new server is set up."""
         bucket = None if runtime.files.presigner is None else runtime.files.presigner.origin
         self._static = StaticRoutes(DIST if has_clients else None, bucket=bucket)
         gateway.on_close = limiter.release
@@ -160,9 +159,7 @@ class HttpApp:
         writer: AbstractStreamWriter,
         task: asyncio.Task[None],
     ) -> web.BaseRequest:
-        """Return a request with Hearth's limit for bodies. This is the request factory of
-        `web.Server`.
-        """
+        """Create a request with Hearth's body size limit. This is aiohttp's request factory."""
         return web.BaseRequest(
             message,
             payload,
@@ -174,7 +171,7 @@ class HttpApp:
         )
 
     async def handle(self, request: web.BaseRequest) -> web.StreamResponse:
-        """Answer one request. This is the handler of `web.Server`."""
+        """Handle one request. This is aiohttp's entry point."""
         now = self.runtime.clock.now
         start = now()
         response, name = await self._route(request)
@@ -189,7 +186,7 @@ class HttpApp:
     async def _route(
         self, request: web.BaseRequest
     ) -> tuple[ApiResponse | web.StreamResponse, str]:
-        """Return the response, and the name under which the request is counted."""
+        """Return the response and its label for metrics."""
         path = request.path
         name = "other"
         try:
@@ -239,7 +236,10 @@ class HttpApp:
             return await self._handle_error(request, error), name
 
     async def _handle_error(self, request: Request, error: Exception) -> ApiResponse:
-        """Return the answer to a request that has failed. Log errors that are not the client's."""
+        """Return the response to a request that has failed.
+
+        Log errors that are not the client's.
+        """
         if isinstance(error, ConnectionError):
             raise error
         wall = self.runtime.clock.wall
@@ -270,9 +270,9 @@ class HttpApp:
     # The API
 
     def try_fast_path(self, data: bytes, peer: str, scheme: str) -> PendingResponse | None:
-        """Return the call that `data` asks for, if it is an ordinary one with JSON as its reply.
+        """Return a coroutine for the response if `data` qualifies for the fast path.
 
-        This is `HttpServer.fast_path`. `handle` answers all others.
+        Otherwise return None, and aiohttp passes the request to `handle`.
         """
         request = parse_fast_request(data, peer, scheme)
         if request is None or self.closing:
@@ -312,7 +312,7 @@ class HttpApp:
     async def _render_result(
         self, request: web.BaseRequest, route: Route, result: OperationResult
     ) -> ApiResponse | web.StreamResponse:
-        """Return the response with a reply of any kind."""
+        """Render a result of any type: JSON, file, image or text."""
         value = result.value
         if route.is_json or not isinstance(value, FileDownload | PngImage | str):
             return self._api.build_response(route, result)
@@ -324,7 +324,7 @@ class HttpApp:
         return web.Response(text=value, content_type=route.operation.text_type, headers=headers)
 
     async def _handle_upload(self, request: web.BaseRequest, name: str) -> web.Response:
-        """Store the bytes of an announced file. POST says that they are in the bucket."""
+        """Store a reserved upload. A POST confirms that it went directly to the bucket."""
         if request.method == "POST":
             await ingest_upload(self.runtime, name)
             return web.Response(status=200)
@@ -351,10 +351,9 @@ class HttpApp:
         return url
 
     def upgrade(self, transport: asyncio.Transport, data: bytes) -> bool:
-        """Begin a gateway connection if `data` is an ordinary handshake; return whether it is.
+        """Upgrade a gateway connection without aiohttp if possible. Return whether that worked.
 
-        This is `HttpServer.upgrade`. `_upgrade_gateway` answers all others, and refuses what is
-        invalid.
+        `_upgrade_gateway` handles unusual and invalid handshakes.
         """
         if not data.startswith(b"GET /gateway"):
             return False
@@ -419,7 +418,7 @@ class HttpApp:
         by_proxy = self._proxies.trusts(normalize_ip(request.remote))
         return host if "." in host and not by_proxy else local_ipv4()
 
-    # Requests of machines
+    # Health checks and metrics
 
     async def _handle_readyz(self, role: str | None) -> ApiResponse:
         if role is not None and role not in ROLES:

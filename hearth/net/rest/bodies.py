@@ -31,7 +31,7 @@ MAX_PARTS = 100
 """Maximum parts of a multipart body: ten files, and the fields of the largest form."""
 
 MAX_CACHED_QUERY_LENGTH = 64
-"""Maximum length of the queries that are decoded only once. Their forms must be frozen."""
+"""Longer query strings are not cached. Only frozen forms are cached at all."""
 
 Uploads = tuple[Upload, ...]
 
@@ -39,7 +39,7 @@ Request = web.BaseRequest | FastRequest
 
 
 def read_json(request: FastRequest, operation: Operation) -> Any:
-    """Return the body of an ordinary request as the operation's form, as `read_body` does."""
+    """Return the body of a fast-path request as the operation's form, as `read_body` does."""
     form = operation.body
     if len(request.body) > operation.body_bytes:
         raise ApiError(BODY_TOO_LARGE)
@@ -56,7 +56,7 @@ async def read_body(
     """Return the request's body as the operation's form, and the files that came with it.
 
     An absent body is {}, or [] for a list. Files are stored while they arrive, and count against
-    the limit of `sender`, a user or webhook. `check` runs before the first one and refuses callers
+    the limit of `sender`, a user or webhook. `check` runs before the first one and rejects callers
     who may not send files. Raises 50035 and 50109 as `decode` does, and 50035 for other content
     types.
     """
@@ -71,7 +71,7 @@ async def read_body(
         return decode(form, b"{}"), ()
     if content_type == "application/octet-stream" and issubclass(form, RawBody):
         return form(raw), ()
-    # Scripts for webhooks often send JSON with another type, such as the default of curl.
+    # Webhook scripts often send JSON with the wrong content type, such as curl's default.
     if content_type == JSON or (operation.scope.token_in_path and raw.lstrip().startswith(b"{")):
         return decode(form, raw), ()
     if content_type == "application/x-www-form-urlencoded":

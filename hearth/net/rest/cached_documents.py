@@ -65,7 +65,7 @@ def page_headers(page: bytes, connect: str = "'none'") -> dict[str, str]:
 
 
 def _hashes(page: bytes, tag: str) -> str:
-    """Return the hashes of all elements of one kind."""
+    """Return the CSP hashes of all elements with this tag."""
     texts = re.findall(rf"<{tag}>(.*?)</{tag}>".encode(), page, re.DOTALL)
     hashes = [f"'sha256-{b64encode(sha256(text).digest()).decode()}'" for text in texts]
     return " ".join(hashes) or "'none'"

@@ -1,4 +1,4 @@
-"""Serves a connection as long as it sends ordinary requests; see `fast_parser.py`.
+"""Serves a connection as long as it sends fast-path requests; see `fast_parser.py`.
 
 Any other request hands the connection to aiohttp, which hands it back when API calls resume.
 """
@@ -17,16 +17,16 @@ WRITE_TIMEOUT_FACTOR = 4
 """Time to wait for a client that does not read its response, as a multiple of `head_timeout_s`."""
 
 _FINISH_POLL_INTERVAL_S = 0.02
-"""Interval at which a server that stops looks whether a call has been answered."""
+"""Polling interval while shutdown waits for a running request."""
 
 PendingResponse = Coroutine[Any, Any, ApiResponse]
 
 FastPathHandler = Callable[[bytes, str, str], PendingResponse | None]
-"""Gets data, the peer's address and the scheme. Returns the call if the data is an ordinary one."""
+"""Takes data, peer address and scheme. Returns None unless it is a fast-path request."""
 
 
 class ConnectionHost(Protocol):
-    """The part of `HttpServer` that its callers use."""
+    """The part of `HttpServer` that `FastConnection` uses."""
 
     head_timeout_s: float
     fast_connections: "dict[FastConnection, None]"
@@ -41,10 +41,9 @@ class ConnectionHost(Protocol):
 
 
 class FastConnection(asyncio.Protocol):
-    """A connection of a client of the API. It runs one call at a time.
+    """A keep-alive API connection that bypasses aiohttp. It runs one request at a time.
 
-    `key` counts the connection for its address, and `accepted_at` is the time at which it was
-    accepted.
+    `key` is its entry in the `ConnectionLimiter`.
     """
 
     __slots__ = (
@@ -77,13 +76,13 @@ class FastConnection(asyncio.Protocol):
         self._scheme = "http" if transport.get_extra_info("sslcontext") is None else "https"
         self._loop = asyncio.get_running_loop()
         self.running: asyncio.Task[None] | None = None
-        """The task of the present call."""
+        """The task of the current call."""
         self._buffer = b""
-        """Data that came before the last answer was written. Nothing more is read meanwhile."""
+        """Pipelined data received before the previous response. Reading pauses meanwhile."""
         self._used_at = accepted_at
-        """The time of the last answer."""
+        """When the last response was written."""
         self._paused_at: float | None = None
-        """Since when the transport is full and has had `_unread` bytes."""
+        """When the paused transport last made progress, leaving `_unread` bytes."""
         self._unread = 0
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
@@ -94,7 +93,7 @@ class FastConnection(asyncio.Protocol):
         self._buffer, self._paused_at = b"", None
         if self.running is None:
             del self._host.fast_connections[self]
-        else:  # A server that stops must still find the call.
+        else:  # Shutdown must still be able to wait for the call.
             self.running.add_done_callback(lambda _: self._host.fast_connections.pop(self))
 
     def data_received(self, data: bytes) -> None:
@@ -112,7 +111,7 @@ class FastConnection(asyncio.Protocol):
         self.running = self._loop.create_task(self._respond(call))
 
     async def _respond(self, call: PendingResponse) -> None:
-        """Run a call to its end, even if the client leaves, and write the answer."""
+        """Run a call to its end, even if the client leaves, and write the response."""
         transport = self._transport
         try:
             response = await call
@@ -135,11 +134,11 @@ class FastConnection(asyncio.Protocol):
     def resume_writing(self) -> None:
         self._paused_at = None
         if self._buffer:
-            # The transport must not get another protocol in the middle of its own work.
+            # Never switch protocols inside a transport callback.
             self._loop.call_soon(self._resume)
 
     def _resume(self) -> None:
-        """Continue with the data that was held back, if the client has room for the answer."""
+        """Process the buffered data once the transport is writable."""
         is_free = self.running is None and self._paused_at is None
         if is_free and self._buffer and not self._transport.is_closing():
             data, self._buffer = self._buffer, b""
@@ -147,13 +146,13 @@ class FastConnection(asyncio.Protocol):
             self.data_received(data)
 
     def close_if_idle(self, since: float) -> None:
-        """Close the connection if it was unused since then, and no request is on its way."""
+        """Close the connection if it has been idle since `since` and has no unread data."""
         is_idle = self.running is None and not self._buffer and self._used_at <= since
         if is_idle and not self._transport.is_closing() and not is_readable(self._transport):
             self._transport.close()
 
     def timeout_reason(self, now: float) -> str | None:
-        """Return why the connection should be cut, or None. Close it if it has idled too long."""
+        """Return which timeout has expired, or None. Close an expired keep-alive connection."""
         if self._paused_at is None:
             self.close_if_idle(now - KEEPALIVE_TIMEOUT_S)
         elif (unread := self._transport.get_write_buffer_size()) != self._unread:
@@ -163,11 +162,10 @@ class FastConnection(asyncio.Protocol):
         return None
 
     def abort(self) -> None:
-        """Close the connection at once."""
         self._transport.abort()
 
     async def finish(self, deadline: float) -> None:
-        """Close the connection once the present call is answered, at the deadline at the latest."""
+        """Close the connection after the current response, or at the deadline."""
         self._buffer = b""
         if not self._transport.is_closing():
             self._transport.pause_reading()
@@ -181,10 +179,10 @@ class FastConnection(asyncio.Protocol):
 
 
 def is_readable(transport: asyncio.BaseTransport) -> bool:
-    """Return whether the system has received something that the event loop has not read yet."""
+    """Return whether the socket has data that the event loop has not read yet."""
     sock = transport.get_extra_info("socket")
     if sock is None:
-        return True  # The client has ended a TLS connection, and its protocol hears of it next.
+        return True  # The TLS connection is closed, and its protocol is about to find out.
     poll = select.poll()
     poll.register(sock.fileno(), select.POLLIN)
     return bool(poll.poll(0))

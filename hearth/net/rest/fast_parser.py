@@ -1,4 +1,4 @@
-"""Reads ordinary requests: complete calls of the API, in the one form that usual clients send.
+"""Reads fast-path requests: complete calls of the API, in the one form that usual clients send.
 
 httptools (llhttp) parses them. aiohttp handles every other request and rejects invalid ones, so
 this fast path can be stricter than HTTP. To rule out request smuggling, it accepts only data that
@@ -17,7 +17,7 @@ from yarl import URL
 from hearth.net.rest.responses import JSON
 
 MAX_HEAD_BYTES = 4096
-"""Maximum size of the head of an ordinary request. Browsers send less than half of it."""
+"""Maximum size of the head of a fast-path request. Browsers send less than half of it."""
 
 _MAX_HEADERS = 64
 
@@ -43,7 +43,7 @@ _JSON_TYPES = frozenset({JSON, f"{JSON}; charset=utf-8", f"{JSON}; charset=UTF-8
 
 
 class FastRequest(Struct, gc=False):
-    """An ordinary request. Attributes have the meaning of those of aiohttp's request."""
+    """A fast-path request. Attributes have the meaning of those of aiohttp's request."""
 
     method: str
     path: str
@@ -56,7 +56,7 @@ class FastRequest(Struct, gc=False):
 
     @property
     def host(self) -> str:
-        """The name under which the client has reached the server."""
+        """The Host header."""
         return self.headers["Host"]
 
     @property
@@ -121,7 +121,7 @@ class RequestTracker:
 
 
 def parse_fast_request(data: bytes, remote: str, scheme: str) -> FastRequest | None:
-    """Return the request that `data` consists of, or None unless it is an ordinary one."""
+    """Parse `data` if it is exactly one fast-path request. Otherwise return None."""
     if not data.startswith(API_PREFIXES) or (end := data.find(b"\r\n\r\n", 0, MAX_HEAD_BYTES)) < 0:
         return None
     raw, body = data[: end + 4], data[end + 4 :]

@@ -36,18 +36,18 @@ SECURITY_HEADERS: Mapping[str, str] = {
 """Headers of every file. Browsers must not guess its type or run scripts in it."""
 
 SIGNED_URL_TTL_S = 600
-"""Minimum time for which a signed address of the bucket works."""
+"""Minimum lifetime of a presigned bucket URL."""
 
 PLAYBACK_URL_TTL_S = 6 * 3600
-"""The same for sounds and videos. Players keep the address, and use it again after each pause."""
+"""The lifetime for audio and video, because players reuse the URL after each pause."""
 
 _SAFE_TYPES = re.compile(
     r"image/(png|jpeg|gif|webp|avif|heic)|audio/(mpeg|flac|ogg|wav|aiff|aac|mp4|webm)"
     r"|video/(mp4|webm|ogg|quicktime)|text/plain; charset=utf-8"
 )
-"""Types that run no script.
+"""Types that cannot run scripts.
 
-A bucket cannot send `SECURITY_HEADERS`, so all others become plain bytes.
+A bucket cannot send `SECURITY_HEADERS`, so it serves all others as application/octet-stream.
 """
 
 _ID = r"\d{1,20}"
@@ -78,13 +78,13 @@ MAX_PREVIEW_BYTES = 160_000
 
 
 class FileRoutes:
-    """Answers requests below /cdn and /media."""
+    """Serves /cdn and /media."""
 
     def __init__(self, runtime: Runtime) -> None:
         self._runtime = runtime
 
     async def respond(self, request: web.BaseRequest, path: str) -> web.StreamResponse:
-        """Return the file at `path`, the part after /cdn/ or /media/, or refuse with 404."""
+        """Return the file at `path`, the part after /cdn/ or /media/, or reject with 404."""
         try:
             return await self._route(
                 request, resolve_widget_avatar(self._runtime.settings.key, path)
@@ -131,7 +131,7 @@ class FileRoutes:
     async def download(
         self, request: web.BaseRequest, file: FileDownload, extra_headers: Mapping[str, str]
     ) -> web.StreamResponse:
-        """Return a private file of the caller as a download, with `extra_headers` headers."""
+        """Serve one of the caller's private files as a download."""
         headers = {
             "Content-Type": "application/octet-stream",
             "Content-Disposition": content_disposition("attachment", file.name, file.title),
@@ -190,7 +190,7 @@ class FileRoutes:
     async def _serve_attachment(
         self, request: web.BaseRequest, channel_id: int, id: int
     ) -> web.StreamResponse:
-        """Return an attachment if its address was signed here and has not expired."""
+        """Serve an attachment if its URL signature is valid and unexpired."""
         runtime, query = self._runtime, request.query
         file = await runtime.metadata.file(id) if id <= MAX_ID else None
         if file is None or file.channel_id != channel_id:
@@ -217,7 +217,7 @@ class FileRoutes:
             "Content-Disposition": content_disposition(disposition, file.filename, file.title),
         }
         requested = _requested_variant(query)
-        # Pages read the preview of a text file, which a bucket without a CORS rule would refuse.
+        # Pages read the preview of a text file, which a bucket without a CORS rule would reject.
         is_preview = query.get("quality") == "preview"
         if requested is None and request.method == "GET" and not is_preview:
             redirect = await self._redirect_to_bucket(file, content_type, inline=inline)
@@ -242,7 +242,7 @@ class FileRoutes:
     async def _redirect_to_bucket(
         self, file: StoredFile, content_type: str, *, inline: bool
     ) -> web.Response | None:
-        """Return a redirect to a signed address of the bucket, if readers are sent there."""
+        """Redirect to a presigned bucket URL if direct downloads are enabled."""
         direct = self._runtime.files.presigner
         if direct is None:
             return None
@@ -337,7 +337,7 @@ class FileRoutes:
 
 
 def png_response(image: PngImage, extra_headers: Mapping[str, str]) -> web.Response:
-    """Return an image that an operation has drawn, with `extra_headers` headers."""
+    """Serve an image rendered by an operation."""
     headers = {
         **SECURITY_HEADERS,
         "Accept-Ranges": "none",

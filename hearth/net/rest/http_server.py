@@ -1,9 +1,8 @@
-"""Limits HTTP connections: their number per address, and the time that slow ones may take.
+"""The HTTP server: protocol detection, per-IP connection limits and slow client timeouts.
 
-This file uses further private parts of aiohttp beside those in net/gateway/websocket/handshake.py:
-`transport`, `_current_request`, `_request_count`, `_paused`, `_messages`, `_waiter` and
-`_next_keepalive_close_time`. tests/integration/rest/test_slow_clients.py and tests/sfu/test_tcp.py
-check that they still work.
+Like net/gateway/websocket/handshake.py, it uses aiohttp internals: `transport`, `_current_request`,
+`_request_count`, `_paused`, `_messages`, `_waiter` and `_next_keepalive_close_time`.
+tests/integration/rest/test_slow_clients.py and tests/sfu/test_tcp.py check that they still work.
 """
 
 import asyncio
@@ -31,11 +30,12 @@ from hearth.util.shared_counters import SharedCounter
 logger = logging.getLogger(__name__)
 
 DRAIN_POLL_INTERVAL_S = 0.05
-"""Interval at which a server that stops looks for unused connections."""
+"""Polling interval for idle connections during shutdown."""
 
 FAST_PATH_STREAK = 16
-"""Consecutive API calls after which a connection leaves aiohttp. Switching there and back costs
-about as much as the fast path saves on that many calls.
+"""Consecutive API calls after which a connection leaves aiohttp.
+
+Switching there and back costs about as much as the fast path saves on that many calls.
 """
 
 
@@ -48,10 +48,9 @@ def is_media(data: bytes) -> bool:
 
 
 class ConnectionLimiter:
-    """The number of connections per address, up to `limit`.
+    """Limits connections per IP address.
 
-    `is_exempt` returns whether an address has no
-    limit. `shared` has the numbers of this server's other workers.
+    `is_exempt` returns whether an address is unlimited. `shared` holds the other workers' counts.
     """
 
     def __init__(
@@ -121,15 +120,11 @@ class HttpServer(web.Server):
         self.rejected = 0
         self.slow = 0
         self.media: Callable[[Callable[[], None]], object | None] | None = None
-        """Returns a protocol for a connection that carries media instead of HTTP. Its argument is
-        called when the connection ends.
-        """
+        """Creates the protocol for a media connection, given a close callback."""
         self.upgrade: Callable[[asyncio.Transport, bytes], bool] | None = None
-        """Takes a connection that begins with an ordinary WebSocket handshake; returns whether it
-        did. aiohttp needs four times as long for a handshake.
-        """
+        """Tries to upgrade a connection to WebSocket directly, four times faster than aiohttp."""
         self.fast_path: FastPathHandler | None = None
-        """Answers ordinary calls of the API. They need a fifth less time without aiohttp."""
+        """Handles common API requests in 20% less time than aiohttp."""
         self.fast_connections: dict[FastConnection, None] = {}
         """The connections that are currently on this fast path."""
         self.new_connections: dict[_ProtocolSniffer, None] = {}
@@ -174,10 +169,9 @@ class HttpServer(web.Server):
     async def drain(
         self, idle_s: float, timeout_s: float, interrupt: asyncio.Event | None = None
     ) -> None:
-        """Wait until all present connections are closed, at most until `interrupt` is set.
+        """Wait for the existing connections to close, or until `interrupt` is set.
 
-        The responses must tell clients to close. Connections that were unused for `idle_s` are
-        closed here.
+        Responses must carry "Connection: close". Connections idle for `idle_s` are closed here.
         """
         now = self._loop.time
         started_at = now()
@@ -273,17 +267,16 @@ class _ProtocolSniffer(asyncio.Protocol):
             del self._server.new_connections[self]
 
     def close_if_idle(self, since: float) -> None:
-        """Close the connection if it was unused since then, and no request is on its way."""
+        """Close the connection if it has been idle since `since` and has no unread data."""
         transport = self._transport
         if self.accepted_at <= since and transport is not None and not is_readable(transport):
             transport.close()
 
     def timeout_reason(self, now: float) -> str | None:
-        """Return why the connection should be cut, or None."""
+        """Return which timeout has expired, or None."""
         return "head" if now - self.accepted_at > self._server.head_timeout_s else None
 
     def abort(self) -> None:
-        """Close the connection at once."""
         if self._transport is not None:
             self._transport.abort()
 
@@ -378,14 +371,13 @@ class _AiohttpConnection(RequestHandler):
         self._last_request = None
 
     def abort(self) -> None:
-        """Close the connection at once."""
         transport = self.transport
         self.force_close()
         if transport is not None:
             transport.abort()
 
     def close_if_idle(self, since: float) -> None:
-        """Close the connection if it was unused since then, and no request is on its way."""
+        """Close the connection if it has been idle since `since` and has no unread data."""
         transport = self.transport
         if transport is None or not self._is_idle():
             return
@@ -394,7 +386,7 @@ class _AiohttpConnection(RequestHandler):
             self.force_close()
 
     def timeout_reason(self, now: float) -> str | None:
-        """Return why the connection should be cut, or None."""
+        """Return which timeout has expired, or None."""
         server, transport = cast(HttpServer | None, self._manager), self.transport
         if server is None or transport is None:
             return None

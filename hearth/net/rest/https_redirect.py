@@ -1,4 +1,4 @@
-"""Answers on the ports for plain HTTP beside HTTPS. No operation can be called there."""
+"""The plain HTTP ports of an HTTPS server. They serve no API operations."""
 
 from aiohttp import web
 
@@ -9,14 +9,13 @@ from hearth.net.tls.challenges import HTTP_PREFIX, ChallengeResponder
 
 
 class PlainHttpApp:
-    """Answers an authority, shows the pages that must work without HTTPS, and redirects others."""
+    """Serves ACME challenges and the pages that must work without HTTPS. Redirects the rest."""
 
     def __init__(self, rest: HttpApp, challenges: ChallengeResponder) -> None:
         self._rest = rest
         self._challenges = challenges
 
     async def handle(self, request: web.BaseRequest) -> web.StreamResponse:
-        """Answer one request."""
         rest, path = self._rest, request.path
         origin = rest.runtime.settings.origin
         if request.method == "POST" and path == SETUP_PATH and rest.setup is not None:
@@ -33,7 +32,7 @@ class PlainHttpApp:
         return redirect_to_https(request, origin)
 
     def _page(self, path: str, request: web.BaseRequest) -> web.Response | None:
-        """Return the setup page, the help page for devices, or a file of them."""
+        """Return the setup page, the trust page, or one of their assets."""
         rest = self._rest
         pages = {SETUP_PATH: rest.setup is not None, TRUST_PATH: rest.trust.is_enabled}
         is_offered = pages.get(path, False) if CLIENT_ROUTES.match(path) else any(pages.values())
@@ -43,7 +42,7 @@ class PlainHttpApp:
 def handle_acme_challenge(
     request: web.BaseRequest, challenges: ChallengeResponder
 ) -> web.Response | None:
-    """Answer a challenge, or refuse a request that sends data. Return None for all others."""
+    """Serve an ACME challenge or reject a write. Return None for other requests."""
     if request.method not in ("GET", "HEAD"):
         # A redirect would hide that a bot sends its token in the clear.
         return web.Response(status=400, text="This port takes no such requests. Use HTTPS.\n")

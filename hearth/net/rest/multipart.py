@@ -25,7 +25,7 @@ warnings.simplefilter("ignore", BadContentDispositionParam)
 class BoundedMultipartReader(MultipartReader):
     """Raises `ValueError` once a body has too much around the contents of its parts."""
 
-    multipart_reader_cls = MultipartReader  # For nested bodies, which the caller refuses.
+    multipart_reader_cls = MultipartReader  # For nested bodies, which the caller rejects.
 
     def __init__(self, request: web.BaseRequest) -> None:
         super().__init__(

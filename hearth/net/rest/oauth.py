@@ -18,10 +18,10 @@ TOKEN_ROUTES = frozenset({"create_oauth2_token", "revoke_oauth2_token"})
 _CORS_OPERATIONS = TOKEN_ROUTES | {"get_public_keys", "get_guild_widget", "get_guild_widget_png"}
 
 NO_STORE = format_headers({"Cache-Control": "no-store", "Pragma": "no-cache"})
-"""Headers of the replies of these operations (RFC 6749, 5.1)."""
+"""Cache headers for token responses (RFC 6749, 5.1)."""
 
 CORS_HEADERS = {"Access-Control-Allow-Origin": "*"}
-"""Lets pages of other sites read a reply. Hearth has no cookies that a browser would add."""
+"""Lets cross-origin pages read a response. Hearth has no cookies that a browser would add."""
 
 
 def allows_cors(operation: Operation) -> bool:
@@ -30,7 +30,7 @@ def allows_cors(operation: Operation) -> bool:
 
 
 def add_cors_headers(response: ApiResponse | web.StreamResponse) -> None:
-    """Let pages of other sites read a reply."""
+    """Let cross-origin pages read a response."""
     if isinstance(response, ApiResponse):
         response.header_lines += format_headers(CORS_HEADERS)
     else:
@@ -38,7 +38,7 @@ def add_cors_headers(response: ApiResponse | web.StreamResponse) -> None:
 
 
 def preflight(operation: Operation) -> web.Response:
-    """Tell a browser that pages of other sites may call the operation."""
+    """Respond to a CORS preflight request."""
     allowed = {
         "Access-Control-Allow-Methods": operation.method,
         "Access-Control-Allow-Headers": "Authorization, *",
@@ -48,7 +48,7 @@ def preflight(operation: Operation) -> web.Response:
 
 
 async def authenticate_header(runtime: Runtime, header: str) -> Principal | None:
-    """Return the caller with the access token in a header `Authorization`, if it is valid."""
+    """Authenticate an `Authorization: Bearer` header. Return None if it is invalid."""
     scheme, _, token = header.partition(" ")
     return (
         await oauth.authenticate_bearer(runtime, token.strip())
@@ -58,7 +58,7 @@ async def authenticate_header(runtime: Runtime, header: str) -> Principal | None
 
 
 def is_browser(path: str, request: web.BaseRequest) -> bool:
-    """Return whether a person has opened the API's route: many libraries link to it."""
+    """Return whether a user has opened the API's route: many libraries link to it."""
     return path == AUTHORIZE_PATH and "text/html" in request.headers.get("Accept", "")
 
 

@@ -249,7 +249,7 @@ def _responses(operation: Operation, schemas: SchemaBuilder) -> Json:
 
 
 _ERROR_SCHEMAS = {202: "NotReady", 429: "Wait"}
-"""The schemas of errors with further keys."""
+"""The schemas of errors with additional keys."""
 
 
 def _error_responses() -> Json:
@@ -270,7 +270,6 @@ def _error_responses() -> Json:
 
 
 def _error_schemas() -> Json:
-    """Return the schemas of errors."""
     codes = sorted({row.code for row in ERRORS.values()})
     common: Json = {
         "message": {"type": "string"},
@@ -347,7 +346,6 @@ def _events() -> list[Json]:
 
 
 def _commands() -> list[Json]:
-    """Return the gateway's commands."""
     commands = [operation for operation in OPERATIONS.values() if operation.op is not None]
     return [
         {"op": command.op, "name": command.name, "summary": command.summary}

@@ -1,4 +1,4 @@
-"""QR codes of this server's own links: an invite, and the help page for devices."""
+"""QR codes for this server's own links: invites and the trust page."""
 
 import io
 import re
@@ -19,9 +19,9 @@ _HEADERS = {
 
 
 def respond(path: str, origin: str, trust: TrustPage) -> web.Response | None:
-    """Return the image at a path, or None. It does not tell whether an invite exists."""
+    """Return the QR code for a path, or None. It does not reveal whether an invite exists."""
     if invite := _INVITE.fullmatch(path):
-        # At home, a new device must first learn to trust the server.
+        # With a local CA, a new device must install its certificate first.
         link = (
             f"{trust.url}#invite={invite[1]}"
             if trust.is_enabled
@@ -34,6 +34,6 @@ def respond(path: str, origin: str, trust: TrustPage) -> web.Response | None:
     import segno
 
     image = io.BytesIO()
-    # Everyone can ask, and the search for the best mask would take most of the time.
+    # This route is public, and searching for the best mask would dominate its cost.
     segno.make_qr(link, error="m", mask=2).save(image, kind="svg", omitsize=True, light="#fff")
     return web.Response(body=image.getvalue(), content_type="image/svg+xml", headers=_HEADERS)

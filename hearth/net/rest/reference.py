@@ -20,7 +20,7 @@ TEMPLATE = Path(__file__).parent / "reference.html"
 
 @cache
 def cached_document(path: str) -> CachedDocument:
-    """Return one of DOCUMENTS. It is created at the first request."""
+    """Return one of `DOCUMENT_PATHS`, built on first use."""
     if path == "/openapi.json":
         return CachedDocument(encode(build_document()), "application/json")
     body = render_page(build_document()).encode()
@@ -28,7 +28,6 @@ def cached_document(path: str) -> CachedDocument:
 
 
 def render_page(document: Json) -> str:
-    """Return the whole page."""
     operations = [
         {"method": method, "path": path, **operation}
         for path, methods in document["paths"].items()

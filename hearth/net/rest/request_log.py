@@ -1,4 +1,4 @@
-"""Notes refused HTTP requests of bots in their request logs."""
+"""Records bots' failed HTTP requests in their request logs."""
 
 import re
 from contextlib import suppress
@@ -24,7 +24,7 @@ _SAFE_SEGMENT = re.compile(r"\d{1,20}|@?[a-z][a-z0-9_-]{0,31}|", re.ASCII)
 
 
 async def record_failed_request(runtime: Runtime, request: Request, exc: ApiError) -> None:
-    """Note a refused request if it has a token of an application or of its interactions."""
+    """Record a rejected request if it has a token of an application or of its interactions."""
     if exc.error.status in (202, 503):  # 202 asks to wait. During a 503, nothing can be stored.
         return
     for part in request.path.split("/", 6):
@@ -41,7 +41,7 @@ async def record_failed_request(runtime: Runtime, request: Request, exc: ApiErro
         if exc.error is UNAUTHORIZED
         else find_application_by_token
     )
-    with suppress(ApiError):  # The database is away.
+    with suppress(ApiError):  # The database is unavailable.
         caller = await authenticate_header(runtime, token)
         if caller is not None and caller.bearer is not None:
             id, subject = caller.bearer.application_id, _subject(request)
@@ -51,9 +51,9 @@ async def record_failed_request(runtime: Runtime, request: Request, exc: ApiErro
 
 
 async def _record_failed_callback(runtime: Runtime, token: str) -> None:
-    """Tell the owner of an interaction that its bot has tried to answer."""
+    """Notify the leader that the bot tried to respond to an interaction."""
     params = {"interaction_id": parse_claims(token).interaction_id, "interaction_token": token}
-    with suppress(ApiError):  # The interaction is over.
+    with suppress(ApiError):  # The interaction has expired.
         await dispatch(runtime, OPERATIONS["note_refused_answer"], ANONYMOUS, params)
 
 

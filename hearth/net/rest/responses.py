@@ -1,7 +1,7 @@
-"""Writes the API's answers in one piece.
+"""Sends each API response in a single write.
 
-aiohttp's own response collects, checks and joins its headers one by one, which takes a seventh of
-the time of a message. No header here has text from a client, so none needs a check.
+aiohttp validates and joins headers one by one, which costs a seventh of the time to post a message.
+These headers contain no client input, so they need no validation.
 """
 
 from collections.abc import Mapping

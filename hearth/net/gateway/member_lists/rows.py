@@ -23,7 +23,7 @@ MAX_MEMBERS_WITH_OFFLINE = 1000
 """Lists of larger guilds leave out offline members."""
 
 MAX_INCREMENTAL_OPS = 8
-"""If a window has more changes than this, and more than rows, it is sent as a whole."""
+"""A window with more changes than this, and more than it has rows, is resent in full."""
 
 MemberSortKey = tuple[int, str, int]
 """The position of a member: the group's number, the lowercase name, and the user ID."""
@@ -32,7 +32,7 @@ ListRow = int | str
 """A member's user ID, or the group's ID for a header."""
 
 Window = tuple[int, int]
-"""The first and the last of some rows, counted from 0."""
+"""An inclusive, zero-based range of rows."""
 
 
 class GroupOrder(Struct, frozen=True):
@@ -149,7 +149,7 @@ class MemberList:
 
 
 def merge_windows(windows: Iterable[Window]) -> tuple[Window, ...]:
-    """Return the same rows as few ascending windows that do not touch."""
+    """Merge overlapping and adjacent windows, in ascending order."""
     merged: list[Window] = []
     for start, end in sorted(windows):
         if merged and start <= merged[-1][1] + 1:

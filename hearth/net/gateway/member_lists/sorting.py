@@ -1,8 +1,7 @@
-"""Sorts the members of a guild for its lists, in steps that do not block the event loop.
+"""Sorts a guild's members incrementally, so that the event loop is never blocked.
 
-There is no input or output here. A step is the work between two `yield`s. The caller must note and
-apply the changes between steps. If the order itself or the visibility of a channel changes, the
-work is given up.
+The generators yield between steps. The caller must track and apply changes that happen in between.
+Sorting is abandoned if the group order or a channel's visibility changes.
 """
 
 from bisect import bisect
@@ -39,7 +38,7 @@ class GuildAggregate(Protocol):
 
     @property
     def snapshot(self) -> Snapshot | None:
-        """The present snapshot of the guild."""
+        """The current snapshot of the guild."""
         ...
 
     @property
@@ -47,9 +46,7 @@ class GuildAggregate(Protocol):
         """The visibility of the guild's channels."""
         ...
 
-    def user(self, user_id: int) -> User:
-        """Return a user."""
-        ...
+    def user(self, user_id: int) -> User: ...
 
     def member_json(self, member: Member) -> Raw:
         """Return a member as lists show it."""
@@ -57,7 +54,7 @@ class GuildAggregate(Protocol):
 
 
 class TrackedList:
-    """One list: its rows, and what each following session has of them."""
+    """A member list, and the ranges that each subscriber has received."""
 
     __slots__ = ("channel_id", "header", "id", "rows", "subscribers", "visible_by_roles")
 
@@ -72,7 +69,7 @@ class TrackedList:
         """Whether members with these roles, and without overwrites of their own, are in the list.
         """
         self.subscribers: dict[Any, Windows] = {}
-        """The rows that each session has. Sessions that were away have none."""
+        """The ranges that each session has. Empty for sessions that were detached."""
 
     def includes(self, visibility: VisibilityIndex, member: Member) -> bool:
         """Return whether a member sees the list's channels."""
@@ -158,7 +155,7 @@ def sort_lists(
 
 
 def _snapshot_if_unchanged(guild: GuildAggregate, expected: Any) -> Snapshot | None:
-    """Return the guild's present snapshot if its order is still the same."""
+    """Return the guild's current snapshot, or None if its group order has changed."""
     snapshot = guild.snapshot
     return snapshot if snapshot is not None and order_signature(snapshot) == expected else None
 

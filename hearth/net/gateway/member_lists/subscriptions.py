@@ -1,4 +1,4 @@
-"""Sends sessions what they follow in guilds, at most four times a second for each guild."""
+"""Guild subscriptions. Updates are coalesced and sent at most four times a second per guild."""
 
 import asyncio
 import logging
@@ -18,19 +18,19 @@ from hearth.runtime.runtime import Runtime
 logger = logging.getLogger(__name__)
 
 FLUSH_INTERVAL_S = 0.25
-"""Time within which changes of a guild's lists are sent together."""
+"""Minimum interval between a guild's updates."""
 
 MAX_RANGES = 50
-"""Maximum ranges of one session. Those of the guild that was named longest ago end first."""
+"""Maximum ranges per session. The least recently subscribed guild is evicted first."""
 
 MAX_MEMBERS = 1000
-"""Maximum members that one session follows by ID. The same order holds."""
+"""Maximum members that a session subscribes to by ID, with the same eviction order."""
 
 _encode = msgspec.json.Encoder().encode
 
 
 class GuildSubscriptions:
-    """Everything that is followed in one guild, and the time of the last events."""
+    """One guild's tracker and flush timer."""
 
     __slots__ = ("flushed_at", "steps", "timer", "tracker")
 
@@ -39,11 +39,11 @@ class GuildSubscriptions:
         self.flushed_at = 0.0
         self.timer: asyncio.TimerHandle | None = None
         self.steps: Iterator[None] | None = None
-        """The remaining steps before the next events."""
+        """The sorting steps that remain before the next flush."""
 
 
 class SubscriptionManager:
-    """Everything that the sessions of this process follow."""
+    """The subscriptions of all sessions in this process."""
 
     def __init__(
         self,
@@ -60,12 +60,10 @@ class SubscriptionManager:
         """Sessions without a connection. They get their lists when they return."""
         self.guilds: dict[int, GuildSubscriptions] = {}
         self._by_session: dict[Session, dict[int, None]] = {}
-        """The guilds that each session follows. The guild that was named last is at the end."""
+        """Each session's subscribed guilds, most recent last."""
 
     def subscribe(self, session: Session, guild_id: int, request: GuildSubscription) -> None:
-        """Store what a session asks for. Parts that it cannot see are sent when they become
-        visible.
-        """
+        """Update a session's subscription. Hidden lists are sent once they become visible."""
         guild = self.guilds.get(guild_id)
         old = (
             SubscriptionState()
@@ -78,33 +76,36 @@ class SubscriptionManager:
         self._enforce_limits(session)
 
     def restore(self, session: Session, subscriptions: Mapping[int, SubscriptionState]) -> None:
-        """Restore what a session followed before a restart."""
+        """Restore a session's subscriptions after a restart or transfer."""
         for guild_id, subscription in subscriptions.items():
             self._replace(session, guild_id, subscription)
 
     def for_session(self, session: Session) -> dict[int, SubscriptionState]:
-        """Return what a session follows, by guild."""
+        """Return a session's subscriptions by guild."""
         guild_ids = self._by_session.get(session, ())
         return {i: self.guilds[i].tracker.subscriptions[session] for i in guild_ids}
 
     def typing(self, guild_id: int) -> Collection[Session]:
-        """Return the sessions that follow typing in a guild."""
+        """Return the sessions subscribed to a guild's typing events."""
         guild = self.guilds.get(guild_id)
         return () if guild is None else guild.tracker.typing
 
     def unsubscribe(self, session: Session, guild_id: int) -> None:
-        """Remove what a session follows in a guild that it left."""
+        """Remove a session's subscription to a guild that it has left."""
         if guild_id in self._by_session.get(session, ()):
             self._replace(session, guild_id, SubscriptionState())
 
     def on_resume(self, session: Session) -> None:
-        """Note that a session has a connection again."""
+        """Record that a session has a connection again."""
         for guild_id in self._by_session.get(session, ()):
             self.guilds[guild_id].tracker.invalidate_access()
             self._schedule_flush(guild_id)
 
     def apply_commit(self, commit: Commit) -> None:
-        """Note a commit. Call this after the sessions have joined and left guilds because of it."""
+        """Record a commit.
+
+        Call this after the sessions have joined and left guilds because of it.
+        """
         if not self.guilds:
             return
         guild = self.guilds.get(commit.aggregate_id)
@@ -131,7 +132,7 @@ class SubscriptionManager:
         *,
         resend: bool = False,
     ) -> None:
-        """Replace everything that a session follows in a guild."""
+        """Replace a session's subscription to a guild."""
         if subscription and session.cohort(guild_id) is None:
             return
         guild_ids = self._by_session.setdefault(session, {})
@@ -166,7 +167,7 @@ class SubscriptionManager:
                 self._replace(session, guild_id, limited)
 
     def _schedule_flush(self, guild_id: int) -> None:
-        """Set the timer for the next events of a guild."""
+        """Schedule a flush if the guild has pending changes."""
         guild = self.guilds[guild_id]
         if guild.timer is None and guild.tracker.has_changes:
             loop = asyncio.get_running_loop()
@@ -179,7 +180,7 @@ class SubscriptionManager:
         aggregate = self._runtime.aggregates.get(guild_id)
         if aggregate is None or aggregate.snapshot is None or aggregate.visibility is None:
             guild.steps = None
-            return  # Its sessions must identify again.
+            return  # Its sessions must re-identify.
         try:
             if guild.steps is None:
                 guild.steps = guild.tracker.prepare(aggregate)

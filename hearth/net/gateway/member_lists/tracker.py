@@ -1,7 +1,7 @@
-"""The parts of one guild that sessions follow: member lists, presences of members, and typing.
+"""Tracks one guild's subscriptions to member lists, presences and typing.
 
-There is no input or output here. Changes are noted as they come, and `turn` returns them together.
-`subscriptions.py` decides how often. Each turn checks again what a session can see.
+Changes accumulate until `flush` returns them together, and `subscriptions.py` decides how often
+that happens. Each flush rechecks what a session can see.
 """
 
 from collections.abc import Collection, Iterable, Iterator
@@ -41,12 +41,12 @@ from hearth.net.gateway.member_lists.sorting import (
 )
 
 MAX_LISTS = 100
-"""Maximum member lists of one guild that are kept. Further channels have no list."""
+"""Maximum member lists of one guild that are kept. Additional channels have no list."""
 
 LARGE_GUILD_THRESHOLD = 250
-"""Maximum members of a guild whose presences, typing and membership everybody gets.
+"""Up to this many members, everyone receives all presence, typing and member events.
 
-In larger guilds, people get them only for members that they follow.
+In larger guilds, users must subscribe to them.
 """
 
 LIST_UPDATE = "GUILD_MEMBER_LIST_UPDATE"
@@ -58,9 +58,7 @@ class ListSubscriber(Protocol):
     """The part of a session that is needed here."""
 
     @property
-    def user_id(self) -> int:
-        """The session's user."""
-        ...
+    def user_id(self) -> int: ...
 
     def __hash__(self) -> int: ...
 
@@ -74,7 +72,7 @@ class ListUpdate(Struct):
 
 
 class SubscriptionState(Struct):
-    """Everything that one session follows in the guild."""
+    """One session's subscription to the guild."""
 
     channels: dict[int, Windows] = {}
     members: frozenset[int] = frozenset()
@@ -86,7 +84,7 @@ class SubscriptionState(Struct):
         return sum(map(len, self.channels.values()))
 
     def updated(self, request: GuildSubscription) -> "SubscriptionState":
-        """Return the wish after a further command."""
+        """Return the subscription with a client's update applied."""
         channels, members, typing = self.channels, self.members, self.typing
         if request.channels is not UNSET:
             channels = {
@@ -105,7 +103,7 @@ class SubscriptionState(Struct):
 
 
 class MemberListTracker:
-    """Everything that sessions follow in one guild. Drop it if nobody follows anything."""
+    """All subscriptions to one guild. Discard it when the last one ends."""
 
     __slots__ = (
         "_access_changed",
@@ -130,13 +128,13 @@ class MemberListTracker:
         self.subscriptions: dict[Any, SubscriptionState] = {}
         self.lists: dict[str, TrackedList] = {}
         self.members: dict[int, dict[Any, None]] = {}
-        """The sessions that follow a member's presence."""
+        """Presence subscribers, by member ID."""
         self.typing: dict[Any, None] = {}
-        """The sessions that follow typing."""
+        """Typing subscribers."""
         self._keys: dict[int, MemberSortKey] = {}
         self._order: GroupOrder
         self._prepared: SortedLists | None = None
-        """The lists that were prepared for the next turn."""
+        """Lists sorted in advance for the next flush."""
         self._is_sorting = False
         self._signature: Any = None
         self._access_changed = False
@@ -156,7 +154,7 @@ class MemberListTracker:
     def subscribe(
         self, subscriber: ListSubscriber, subscription: SubscriptionState, *, resend: bool = False
     ) -> None:
-        """Replace everything that a session follows. `resend` sends its lists once more."""
+        """Replace a session's subscription. `resend` sends its lists again."""
         old = self.subscriptions.get(subscriber, SubscriptionState())
         self._unindex(subscriber, old)
         if not subscription:
@@ -174,7 +172,7 @@ class MemberListTracker:
         self._access_changed = True
 
     def unsubscribe(self, subscriber: ListSubscriber) -> None:
-        """Remove everything that a session follows."""
+        """Remove a session's subscription."""
         subscription = self.subscriptions.pop(subscriber, None)
         if subscription is not None:
             self._unindex(subscriber, subscription)
@@ -194,11 +192,11 @@ class MemberListTracker:
                     del self.members[user_id]
 
     def invalidate_access(self) -> None:
-        """Note that a session may see other channels, or has a connection again."""
+        """Record that a session may see other channels, or has a connection again."""
         self._access_changed = True
 
     def apply_commit(self, commit: Commit, users: Collection[int]) -> None:
-        """Note a commit of the guild. `users` are those with sessions in this process."""
+        """Record a commit of the guild. `users` are those with sessions in this process."""
         for entity in (*commit.save, *commit.delete):
             if isinstance(entity, Member) and entity.user_id in users:
                 self._access_changed = True
@@ -212,16 +210,16 @@ class MemberListTracker:
             self._access_changed = True
 
     def mark_user_changed(self, user_id: int) -> None:
-        """Note that a member's account changed."""
+        """Record that a member's account changed."""
         if self.lists or self._is_sorting:
             self._dirty[user_id] = None
 
-    # A turn
+    # Flushing
 
     def prepare(self, guild: GuildAggregate) -> Iterator[None]:
-        """Do the slow part of the next turn in steps. Call `flush` right after the last step.
+        """Sort incrementally for the next `flush`, which must follow the last step immediately.
 
-        `flush` handles changes between the steps.
+        `flush` applies the changes that happen between steps.
         """
         snapshot, visibility = guild.snapshot, guild.visibility
         assert snapshot is not None
@@ -238,11 +236,9 @@ class MemberListTracker:
                 self._is_sorting = False
 
     def flush(self, guild: GuildAggregate, detached: Collection[Any]) -> list[ListUpdate]:
-        """Return the events that are due, in order.
+        """Return the pending events in order. `detached` sessions get theirs when they resume.
 
-        Sessions that are `detached` get theirs on return.
-
-        The aggregate must have the guild's snapshot.
+        The aggregate must have a snapshot.
         """
         snapshot, visibility = guild.snapshot, guild.visibility
         assert snapshot is not None
@@ -328,9 +324,7 @@ class MemberListTracker:
             self._keys = {}
 
     def _missing(self, requested: "RequestedLists", *, rebuild: bool) -> dict[str, int]:
-        """Return the lists that must be created, with one channel each. `rebuild` includes known
-        lists.
-        """
+        """Return the lists to build, with one channel each. `rebuild` includes existing lists."""
         existing = [key for key in self.lists if key in requested.channels]
         fresh = [key for key in requested.channels if key not in self.lists]
         fresh = fresh[: max(0, MAX_LISTS - len(existing))]
@@ -430,7 +424,7 @@ class MemberListTracker:
         sent: "SentRows",
         listeners: dict[int, dict[Any, None]],
     ) -> None:
-        """Note which sessions have a member in their rows: they get the member's presence."""
+        """Record which sessions have a member in their rows: they get the member's presence."""
         if not self._presence_changes:
             return
         found: dict[Window, set[int]] = {}
@@ -457,7 +451,7 @@ class MemberListTracker:
         for subscriber, lists in requested.lists.items():
             for key, ranges in lists.items():
                 tracked = self.lists.get(key)
-                if tracked is None:  # there are too many
+                if tracked is None:  # Over `MAX_LISTS`.
                     continue
                 if subscriber in detached:
                     tracked.subscribers[subscriber] = ()
@@ -508,16 +502,16 @@ class RequestedLists(Struct):
 
 
 class SentRows(Struct):
-    """The rows that followers of a list have: sets of windows, and the rows of each window."""
+    """What a list's subscribers have received: their windows, and each window's rows."""
 
     subscribers: dict[Windows, list[Any]]
     rows: dict[Window, list[ListRow]]
     now: dict[Window, list[ListRow]]
-    """The same windows after the changes of the turn."""
+    """The same windows after this flush's changes."""
 
 
 def _sent_rows(tracked: TrackedList) -> SentRows:
-    """Return the rows that followers of a list have."""
+    """Capture the rows that a list's subscribers have received."""
     sent = SentRows({}, {}, {})
     for subscriber, windows in tracked.subscribers.items():
         if windows:
@@ -532,7 +526,7 @@ def _sent_rows(tracked: TrackedList) -> SentRows:
 def _row_renderer(
     guild: GuildAggregate, snapshot: Snapshot, tracked: TrackedList, items: dict[int, Raw]
 ) -> RowRenderer:
-    """Return a row as JSON. Members are encoded once for all lists."""
+    """Return a function that renders rows. Each member is encoded once for all lists."""
     counts = dict(tracked.rows.groups())
 
     def item(row: ListRow) -> Any:

@@ -54,7 +54,7 @@ _ZLIB_HEADER: Final = b"\x78\x01"
 """RFC 1950 2.2: deflate, window of 32 KiB, fastest level, no dictionary."""
 
 _FLUSH: Final = b"\x00\x00\x00\xff\xff"
-"""An empty stored block. Clients recognise the end of a message by its last four bytes."""
+"""An empty stored block. Clients recognize the end of a message by its last four bytes."""
 
 _END: Final = b"\x03\x00"
 """The last block of a zlib stream. It is empty."""
@@ -127,7 +127,7 @@ class Payload(Struct, gc=False, eq=False):
 
 
 class Encodable(Protocol):
-    """The attributes that a frame needs. `Payload` has them, and events that are encoded later."""
+    """The interface shared by `Payload` and `LazyPayload`."""
 
     @property
     def plain(self) -> tuple[bytes, bytes]:
@@ -251,25 +251,25 @@ def _encode_separately(
 
 
 FrameTemplate: TypeAlias = list[bytes]
-"""The frames of some payloads in pieces. Every second piece is the gap for an `s`."""
+"""Frames split into pieces. Every second piece is a placeholder for `s`."""
 
 _MAX_CACHED_SEQUENCES, _SEQUENCE_CACHE_STEP = 16_384, 64
-"""Values of `s` whose text is kept, in at most 1 MB, and those that are added at a time.
+"""Size (at most 1 MB) and growth step of the cache of formatted sequence numbers.
 
-Formatting them for each session would take longer than joining the frames.
+Formatting them per session would take longer than joining the frames.
 """
 
 SEQUENCE_CACHE: list[bytes] = []
-"""The texts of the first values of `s`, beginning with 1."""
+"""Formatted sequence numbers, starting at 1."""
 
 
 def build_template(
     payloads: Sequence[object], coding: Compression, limit_bytes: int
 ) -> FrameTemplate | None:
-    """Return a stencil for all sessions that wait for these payloads.
+    """Return a frame template for all sessions that have these payloads queued.
 
-    The result is None if there are none, if the encoding shares no bytes, if an event is not
-    encoded yet, or if the frames are larger than `limit_bytes`.
+    Return None if there are no payloads, the encoding shares no bytes, a payload is lazy, or the
+    frames exceed `limit_bytes`.
     """
     if not payloads or (coding is not PLAIN and coding is not ZLIB_STREAM):
         return None
@@ -287,7 +287,7 @@ def build_template(
 
 
 def format_sequences(sent: int, last: int) -> list[bytes]:
-    """Return the texts of the numbers after `sent` up to `last`, and extend `SEQUENCE_CACHE`."""
+    """Format the sequence numbers after `sent` through `last`, and grow `SEQUENCE_CACHE`."""
     if len(SEQUENCE_CACHE) < last <= _MAX_CACHED_SEQUENCES:
         first = len(SEQUENCE_CACHE) + 1
         SEQUENCE_CACHE.extend([b"%10d" % s for s in range(first, first + _SEQUENCE_CACHE_STEP)])
@@ -295,10 +295,9 @@ def format_sequences(sent: int, last: int) -> list[bytes]:
 
 
 def encode_control(op: int, d: bytes, coding: Compression, *, first: bool = False) -> bytes:
-    """Return the frame of a payload that is no event: an opcode and the JSON of `d`.
+    """Encode a non-dispatch frame from an opcode and the JSON of `d`.
 
-    The first frame of a connection (HELLO) needs `first`, because it opens the zlib stream. `s` and
-    `t` are null, as Discord sends them.
+    Pass `first` for HELLO, which opens the zlib stream. `s` and `t` are null, as on Discord.
     """
     payload = b'{"s":null,"op":%d,"t":null,"d":%b}' % (op, d)
     if isinstance(coding, ZstdStream):

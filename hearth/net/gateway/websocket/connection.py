@@ -1,4 +1,4 @@
-"""The common part of the sockets of both gateways: reading frames, and running slow work."""
+"""The WebSocket base class of both gateways: frame parsing and a queue for async handlers."""
 
 import asyncio
 import logging
@@ -39,15 +39,14 @@ class WebSocketConnection(asyncio.Protocol):
         self._queue: list[Any] | None = None
 
     def data_received(self, data: bytes) -> None:
-        """Handle data from the client."""
         if self.transport.is_closing():
             return
         for item in self.reader.feed(data):
             if isinstance(item, WebSocketMessage):
                 self.on_message(item)
             elif isinstance(item, PingFrame):
-                # Do not answer pings of clients that read nothing. RFC 6455 5.5.3 requires only the
-                # last pong.
+                # Skip pongs while the client isn't reading. RFC 6455 5.5.3 requires only the last
+                # one.
                 if not self._paused:
                     self.transport.write(pong_frame(item.data))
             elif isinstance(item, CloseFrame):
@@ -62,11 +61,9 @@ class WebSocketConnection(asyncio.Protocol):
         return False
 
     def pause_writing(self) -> None:
-        """Note that the transport is full."""
         self._paused = True
 
     def resume_writing(self) -> None:
-        """Note that the transport has space again."""
         self._paused = False
 
     def on_message(self, message: WebSocketMessage) -> None:
@@ -82,11 +79,11 @@ class WebSocketConnection(asyncio.Protocol):
         raise NotImplementedError
 
     async def process(self, request: Any) -> None:
-        """Run one piece of slow work."""
+        """Handle one queued request."""
         raise NotImplementedError
 
     def enqueue(self, request: Any, tasks: BackgroundTasks) -> None:
-        """Run `process` after all earlier work. Reading stops meanwhile."""
+        """Queue a request for `process`. Reading pauses until the queue is empty."""
         if self._queue is not None:
             self._queue.append(request)
         else:

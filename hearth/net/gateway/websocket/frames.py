@@ -144,7 +144,7 @@ class FrameReader:
         self._pending = self._fragments = None
 
     def _check(self, first: int, length: int) -> None:
-        """Refuse an invalid or too large frame before its data has arrived."""
+        """Reject an invalid or too large frame before its data has arrived."""
         opcode = first & 0x0F
         if opcode >= CLOSE:
             return
@@ -283,7 +283,7 @@ def close_frame(code: int, reason: str = "") -> bytes:
 
 
 def pong_frame(payload: bytes) -> bytes:
-    """Return the answer to a ping, with the ping's data (RFC 6455 5.5.3)."""
+    """Return the response to a ping, with the ping's data (RFC 6455 5.5.3)."""
     return frame_header(PONG, len(payload)) + payload
 
 

@@ -50,20 +50,18 @@ class _HijackedResponse(web.StreamResponse):
 def upgrade_connection(
     request: web.BaseRequest, factory: Callable[[asyncio.Transport], asyncio.Protocol]
 ) -> web.StreamResponse:
-    """Answer the handshake, and give the connection to the protocol that `factory` returns.
+    """Complete the handshake, and hand the connection to the protocol that `factory` returns.
 
-    The handler of `web.Server` must end with `return take_over(request, make)`, without an `await`
-    or a use of the request afterwards. The response is either a refusal (400, 405, 426), and the
-    connection continues as HTTP. Or aiohttp neither writes the response nor closes the connection.
-    Its task ends, and `shutdown` does not close the connection.
+    The aiohttp handler must return the result directly, without awaiting or using the request
+    again. On an error (400, 405, 426), the connection continues as HTTP. Otherwise aiohttp ends its
+    task, and neither writes the response nor closes the connection, even on shutdown.
 
-    `factory(transport)` replaces `connection_made`, which is not called. It can write, because the
-    101 response has been written. Next come `pause_writing` if the transport is full, and
-    `data_received` with data that followed the handshake, even if `factory` paused reading. All
-    this happens before `upgrade_connection` returns. An exception in one of them aborts the
-    connection and is raised. If the client is gone, `factory` is not called.
+    `factory(transport)` replaces `connection_made`. It may write, because the 101 response has been
+    sent. Then `pause_writing` is called if the transport is full, and `data_received` with any data
+    after the handshake, even if `factory` paused reading. All of this happens synchronously. An
+    exception aborts the connection and propagates. If the client is gone, `factory` is not called.
 
-    No subprotocol and no extension is negotiated. The transport handles TLS.
+    No subprotocol or extension is negotiated. The transport handles TLS.
     """
     error = _validate(request)
     if error is not None:
@@ -141,14 +139,14 @@ _HEAD = re.compile(
 _HEADER = re.compile(r"\n([^:]+): *([^\r]*[^\r ]|)")
 _BODY_HEADERS = "Content-Length", "Transfer-Encoding", "Expect"
 _MAX_HEAD_BYTES = 4096
-"""Maximum size of an ordinary handshake. Clients send less than a quarter of it."""
+"""Maximum handshake size on the fast path. Clients send less than a quarter of it."""
 
 
 def parse_handshake(data: bytes) -> Handshake | None:
-    """Return the handshake that `data` begins with, if it has the form that all usual clients send.
+    """Parse a handshake in the form that common clients send, or return None.
 
-    For everything else the result is None, also for invalid handshakes: aiohttp reads and answers
-    these. So this function can be strict and short.
+    aiohttp handles everything else, including invalid handshakes, so this parser can be strict and
+    short.
     """
     head, end, tail = data.partition(b"\r\n\r\n")
     match = (
@@ -167,14 +165,14 @@ def parse_handshake(data: bytes) -> Handshake | None:
         or len(headers.getall(SEC_WEBSOCKET_KEY)) != 1
     ):
         return None
-    # The first of two equal names counts, as in aiohttp.
+    # The first duplicate wins, as in aiohttp.
     parts = reversed(match[2].split("&")) if match[2] else ()
     query = dict(part.split("=") for part in parts)
     return Handshake(match[1], query, headers, tail)
 
 
 def _validate(request: web.BaseRequest) -> web.Response | None:
-    """Return the refusal of an invalid handshake, or None (RFC 6455 4.2.1, 4.2.2, 4.4)."""
+    """Return the error of an invalid handshake, or None (RFC 6455 4.2.1, 4.2.2, 4.4)."""
     headers = request.headers
     if request.method != "GET":
         return _error_response(HTTPStatus.METHOD_NOT_ALLOWED, "use GET", {ALLOW: "GET"})
