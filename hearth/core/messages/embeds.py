@@ -27,11 +27,11 @@ LINK_SCHEMES = ("http", "https")
 IMAGE_SCHEMES = ("http", "https", "attachment")
 """URL schemes for links, and for images."""
 
-# Replies
+# Responses
 
 
 class EmbedMediaObject(Struct, gc=False, kw_only=True):
-    """An image or video. All but `url` is known for files of the same message only."""
+    """An image or video. Fields other than `url` are set only for the message's own files."""
 
     url: str
     proxy_url: str | UnsetType = UNSET
@@ -76,7 +76,7 @@ class EmbedProviderObject(Struct, gc=False, kw_only=True):
 
 
 class EmbedObject(Struct, gc=False, kw_only=True):
-    """An embed as it is shown and stored. `core.previews` makes those of other types than rich."""
+    """An embed, as stored and returned. Link previews have types other than "rich"."""
 
     type: str = "rich"
     title: str | UnsetType = UNSET
@@ -97,9 +97,9 @@ class EmbedObject(Struct, gc=False, kw_only=True):
 
 
 def _max_trimmed_length(length: int) -> Meta:
-    """Limit the length of a text after white space at both ends is removed.
+    """Return a length constraint that ignores leading and trailing whitespace.
 
-    `_problems` checks the limit. `core.wire` does so too if the request has other errors.
+    `_problems` enforces it, and so does the request decoder if there are other errors.
     """
     return Meta(extra={"trimmed": length}, extra_json_schema={"maxLength": length})
 
@@ -111,7 +111,7 @@ MAX_TITLE_LENGTH, MAX_DESCRIPTION_LENGTH, MAX_AUTHOR_LENGTH, MAX_FOOTER_LENGTH =
     2048,
 )
 MAX_FIELD_NAME_LENGTH, MAX_FIELD_VALUE_LENGTH = 256, 1024
-"""Maximum characters, without white space at both ends."""
+"""Maximum characters, without whitespace at both ends."""
 
 Url = Annotated[str, Meta(max_length=2048)]
 
@@ -165,7 +165,7 @@ FieldPath = tuple[str | int, ...]
 
 
 def _iter_texts(embed: Embed) -> Iterator[tuple[FieldPath, str, int]]:
-    """Yield place, trimmed text and maximum length of all texts that count."""
+    """Yield the path, trimmed value and length limit of each text field."""
     yield ("title",), (embed.title or "").strip(), MAX_TITLE_LENGTH
     yield ("description",), (embed.description or "").strip(), MAX_DESCRIPTION_LENGTH
     if embed.author:
@@ -178,7 +178,7 @@ def _iter_texts(embed: Embed) -> Iterator[tuple[FieldPath, str, int]]:
 
 
 def embed_problems(embeds: Sequence[Embed]) -> Iterator[FormProblem]:
-    """Yield what is wrong in embeds whose fields all have the right type."""
+    """Yield validation errors for embeds whose fields all have the right type."""
     if (
         sum(len(text) for embed in embeds for _, text, _ in _iter_texts(embed))
         > MAX_EMBED_CHARACTERS
@@ -263,7 +263,7 @@ def url_problem(url: str, schemes: tuple[str, ...]) -> tuple[str, str] | None:
 def embeds_json(embeds: Sequence[Embed], files: Sequence[Attachment] = ()) -> bytes | None:
     """Return the stored form of embeds, or None if there are none.
 
-    `files` are the message's attachments. An image that names none of them is left out.
+    `files` are the message's attachments. An image that names none of them is omitted.
     """
     return encode([_to_stored_embed(embed, files) for embed in embeds]) if embeds else None
 
@@ -319,7 +319,7 @@ def _attached_video(embed: Embed) -> EmbedMedia | None:
 ATTACHMENT_SCHEME = "attachment://"
 
 _ATTACHMENT_URL = re.compile(r"/(?:cdn|media)/attachments/\d{1,20}/(\d{1,20})/")
-"""The address of an attachment, as a bot sends it back when it edits an embed."""
+"""Matches the attachment URLs that bots send back when they edit an embed."""
 
 
 class _File(Protocol):
@@ -347,7 +347,7 @@ def _find_file(url: str, files: Sequence[F]) -> F | None:
 
 
 def stored_url(url: str | None, files: Sequence[Attachment]) -> str | UnsetType:
-    """Return the stored form of an image's address; a missing file has none."""
+    """Return the stored form of an image URL, or UNSET if its file is missing."""
     local_match = _ATTACHMENT_URL.search(url or "")
     if local_match is not None and any(str(file.id) == local_match[1] for file in files):
         return ATTACHMENT_SCHEME + local_match[1]
@@ -380,10 +380,7 @@ def embedded_files(embeds: bytes | None, files: Sequence[F]) -> list[F]:
 
 
 def embeds_with_files(embeds: bytes, files: Sequence[AttachmentObject]) -> Raw:
-    """Return stored embeds with the addresses of the files that they show.
-
-    An image whose file is gone is left out.
-    """
+    """Resolve the file references in stored embeds to URLs, dropping images whose file is gone."""
     rendered = decode_embeds(embeds)
     for embed in rendered:
         embed.image = _render_media(embed.image, files)

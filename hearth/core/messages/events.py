@@ -1,4 +1,4 @@
-"""Events of messages, reactions and pins (Discord topic, "Gateway events")."""
+"""Gateway events for messages, reactions and pins (Discord topic, "Gateway events")."""
 
 from typing import Any
 
@@ -35,7 +35,7 @@ def is_author_or_mentioned(message: Message | None, user_id: int) -> bool:
 
 
 def _hide_open_poll_results(rendered: MessageObject) -> None:
-    """Leave out the votes of an open poll: an event does not know them."""
+    """Omit an open poll's results, because events do not have the vote counts."""
     if rendered.poll and rendered.poll.results and not rendered.poll.results.is_finalized:
         rendered.poll.results = UNSET
 
@@ -84,7 +84,7 @@ class MessageCreate(Event):
         snapshot = context.snapshot
         assert snapshot is not None
         guild, message = snapshot.guild, self.message
-        # A private channel has no members.
+        # A DM has no members.
         members: dict[int, Member] = {} if guild is None else snapshot.members
         referenced: MessageObject | UnsetType | None = UNSET
         if message.shows_referenced:
@@ -288,7 +288,7 @@ class MessageDeleteBulk(Event):
 @event("MESSAGES_RESTORE", intent=USERS_ONLY_INTENT, to="messages")
 @wire_name("MessagesRestore")
 class MessagesRestore(MessageDeleteBulk):
-    """Deleted messages are back. Bots get no event, because they would run commands again."""
+    """Deleted messages were restored. Bots do not get this, because they would rerun commands."""
 
 
 @event("CHANNEL_PINS_UPDATE", intent=Intent.GUILDS, direct=Intent.DIRECT_MESSAGES, to="messages")

@@ -8,9 +8,9 @@ from hearth.core.users.models import UserObject
 
 
 class Forward(Struct, frozen=True, gc=False, array_like=True, kw_only=True):
-    """Facts about a forwarded message. Its content is in the fields of the forwarding message.
+    """Metadata of a forwarded message. Its content is stored in the forwarding message's fields.
 
-    Search, files and exports thus need no rules of their own. The mentions notify nobody.
+    That way search, attachments and exports need no special case. The mentions notify nobody.
     """
 
     type: int
@@ -21,7 +21,7 @@ class Forward(Struct, frozen=True, gc=False, array_like=True, kw_only=True):
 
 
 class ForwardedObject(Struct, gc=False, kw_only=True):
-    """A message as it was when somebody forwarded it. Its author is not shown."""
+    """A message as it was when someone forwarded it. Its author is not shown."""
 
     type: int
     content: str

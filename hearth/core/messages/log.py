@@ -1,4 +1,4 @@
-"""The port of the message log, and the changes that it stores."""
+"""The message log's interface and entry types."""
 
 from collections.abc import Callable, Collection, Sequence
 from enum import IntEnum
@@ -63,14 +63,14 @@ class LogEntry(Struct, gc=False):
     limit: int | None = None
     label: bytes = b""
     row: int = 0
-    """The row of the journal, which the log notes in the last entry of each transaction."""
+    """The journal row number, which the log sets on each transaction's last entry."""
     low_priority: bool = False
-    """Whether the entry may wait a moment for an urgent one, and share its flush to disk."""
+    """Whether the entry may wait briefly to share an fsync with a normal one."""
     backdated: bool = False
-    """Whether a pin goes among the others by its time, instead of on top."""
+    """Whether a pin keeps its timestamp instead of becoming the newest."""
 
     def pin_time_ms(self, pins: Sequence[tuple[int, int]]) -> int:
-        """Return a time that none of the channel's `pins` has, because clients page by time."""
+        """Return a timestamp that is unique among `pins`, because clients paginate by it."""
         taken = {at_ms for at_ms, _ in pins}
         at_ms = self.at_ms if self.backdated else max([self.at_ms, *taken])
         while at_ms in taken:
@@ -95,7 +95,7 @@ class MessageMarks(Struct, frozen=True):
 
 
 class EntryExistsError(Exception):
-    """The message of a CREATE exists already, or a MARK or PIN was done before."""
+    """The message, mark or pin already exists."""
 
 
 class EntryNotFoundError(Exception):
@@ -103,12 +103,11 @@ class EntryNotFoundError(Exception):
 
 
 class EntryLimitError(Exception):
-    """A MARK with a new name, or a PIN, would exceed `most`."""
+    """A MARK with a new name, or a PIN, would exceed the entry's `limit`."""
 
 
 CommitCallback = Callable[[Sequence[tuple[LogEntry, Exception | None]]], None]
-"""Called on the event loop after each batch, with its entries in order. Each entry comes with the
-reason of its failure, or None."""
+"""Called on the event loop after each batch, with (entry, error or None) pairs in order."""
 
 
 class JournalRow(Struct, frozen=True, gc=False):
@@ -138,11 +137,11 @@ class MessageLog(Protocol):
         ...
 
     def flush_soon(self) -> None:
-        """Begin the next batch without the pause that makes batches larger."""
+        """Skip the group commit delay before the next batch."""
         ...
 
     def get(self, channel_id: int, id: int) -> bytes | None:
-        """Return the newest record, queued or committed; None if it is missing or damaged."""
+        """Return the newest record, queued or committed; None if it is missing or corrupt."""
         ...
 
     def get_many(self, places: Sequence[tuple[int, int]]) -> list[bytes]:
@@ -150,7 +149,7 @@ class MessageLog(Protocol):
         ...
 
     async def fetch(self, places: Sequence[tuple[int, int]]) -> list[bytes]:
-        """Return what `get_many` returns, also in a worker that must ask the owner."""
+        """Like `get_many`, but also works on a worker that must ask the leader."""
         ...
 
     async def load_heads(self, channel_ids: Collection[int]) -> None:
@@ -172,7 +171,7 @@ class MessageLog(Protocol):
         """Return up to `limit` committed records, newest first.
 
         With `before`, they are the newest below this ID; with `after`, the oldest above it.
-        Otherwise, they are the newest of all. Damaged records are left out and do not count.
+        Otherwise, they are the newest of all. Corrupt records are omitted and do not count.
         """
         ...
 
@@ -185,8 +184,8 @@ class MessageLog(Protocol):
     ) -> dict[int, MessageMarks]:
         """Return the marks and pins of messages, as seen by `user_id`.
 
-        Messages without any are left out. `ids` must be sorted, in either direction. Pass `cold`
-        for old messages, which may have to be read from a slow disk.
+        Messages without any are omitted. `ids` must be sorted, in either direction. Pass `cold` for
+        old messages, which may have to be read from a slow disk.
         """
         ...
 
@@ -204,7 +203,7 @@ class MessageLog(Protocol):
         ...
 
     def pins_nowait(self, channel_id: int) -> list[tuple[int, int]]:
-        """Return what `pins` returns, without giving way to other tasks."""
+        """Like `pins`, but without yielding to the event loop."""
         ...
 
     def last_row(self) -> int:
@@ -235,14 +234,14 @@ class MessageLog(Protocol):
         ...
 
     async def purge(self, channel_id: int) -> int:
-        """Delete all records of a channel in several transactions; return their number.
+        """Delete all records of a channel in several transactions, and return the count.
 
         An interrupted call can be repeated. The journal does not list these deletions.
         """
         ...
 
     def damaged(self) -> list[tuple[int, int]]:
-        """Return the messages that were found damaged, as (channel ID, message ID), ascending."""
+        """Return the messages that were found corrupt, as (channel ID, message ID), ascending."""
         ...
 
     async def channels(self) -> list[int]:
@@ -264,10 +263,10 @@ class MessageLog(Protocol):
     async def check(
         self, decode: Callable[[bytes], Message], *, tail_rows: int = 10_000
     ) -> list[str]:
-        """Return a sentence for each fault in records, marks, pins and the journal.
+        """Check records, marks, pins and the journal, and return a message for each problem.
 
-        `decode` raises ValueError for bytes that are no message. The newest `tail_rows` of the
-        journal are compared with the records.
+        `decode` must raise ValueError for an invalid record. Only the last `tail_rows` journal rows
+        are compared with the records.
         """
         ...
 

@@ -56,10 +56,9 @@ class ParsedMentions(Struct, frozen=True, gc=False):
 
 
 def mention_policy(requested: AllowedMentions | None) -> MentionPolicy:
-    """Return what an `allowed_mentions` field permits; None is a missing field.
+    """Convert a validated `allowed_mentions` field to a policy.
 
-    If the field is there, everything that it does not name is forbidden. Its form was checked: it
-    has no IDs of a kind that `parse` permits as a whole.
+    None allows everything. Otherwise, anything that the field does not list is forbidden.
     """
     if requested is None:
         return MentionPolicy()
@@ -73,7 +72,7 @@ def mention_policy(requested: AllowedMentions | None) -> MentionPolicy:
 
 
 def mention_targets(content: str) -> set[str]:
-    """Return the IDs, "everyone" and "here" that a text mentions, whether or not it may."""
+    """Return the IDs, "everyone" and "here" that a string mentions, whether or not it may."""
     tokens = _TOKEN.finditer(content) if "@" in content else ()
     return {
         name for token in tokens if (name := token["user"] or token["role"] or token["everyone"])
@@ -107,7 +106,7 @@ def parse_mentions(
                     users[user_id] = None
             case "role":
                 role = roles.get(int(token["role"]))
-                # The ID of the @everyone role must not replace the permission for @everyone.
+                # Mentioning the @everyone role by ID must not bypass MENTION_EVERYONE.
                 if (
                     role is not None
                     and role.id != role.guild_id
@@ -126,7 +125,7 @@ def parse_mentions(
 class Mention(Struct, frozen=True, gc=False, kw_only=True):
     """A message that mentions `target_id`: a user, a role, or the guild for everyone.
 
-    In a private channel, each message mentions the channel. `author_id` is 0 in old rows.
+    In a DM, each message mentions the channel. `author_id` is 0 in old rows.
     """
 
     channel_id: int

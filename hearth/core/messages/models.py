@@ -1,4 +1,4 @@
-"""Messages as they are stored, sent and shown (Discord reference, "Message resource")."""
+"""Stored, request and response models for messages (Discord reference, "Message resource")."""
 
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from enum import IntEnum
@@ -95,7 +95,7 @@ USER_MESSAGE_TYPES = frozenset(
         MessageType.CONTEXT_MENU_COMMAND,
     }
 )
-"""Types that people and bots write. All others are system messages, which cannot be edited."""
+"""Types that users and bots write. All others are system messages, which cannot be edited."""
 
 UNDELETABLE_TYPES = frozenset({*range(1, 6), MessageType.THREAD_STARTER_MESSAGE})
 """System messages that cannot be deleted (reference, "Message types")."""
@@ -131,7 +131,7 @@ class MessageFlag(IntEnum):
 
 
 HAS_THREAD = int(MessageFlag.HAS_THREAD)
-"""The flag as a plain int, for the paths that every message takes."""
+"""A plain int, because enum access is slower on the hot path."""
 
 CONTENT_FLAGS = (
     MessageFlag.SUPPRESS_EMBEDS | MessageFlag.IS_VOICE_MESSAGE | MessageFlag.IS_COMPONENTS_V2
@@ -159,11 +159,9 @@ class CallRecord(Struct, frozen=True, gc=False, array_like=True, kw_only=True):
 
 
 class WebhookOrigin(Struct, frozen=True, gc=False, array_like=True):
-    """The webhook that a message came through.
+    """The webhook that sent a message. Interaction responses use the application's webhook.
 
-    The answer to an interaction has the application's.
-
-    With a `name`, the author is the webhook itself, under this name and with the image `avatar`.
+    If `name` is set, the webhook itself is the author, with that name and `avatar`.
     """
 
     webhook_id: int
@@ -175,8 +173,8 @@ class WebhookOrigin(Struct, frozen=True, gc=False, array_like=True):
 class Message(Struct, frozen=True, gc=False, cache_hash=True, array_like=True, kw_only=True):
     """A message as the log stores it: IDs only, nothing that depends on the reader or the time.
 
-    New fields go to the end and have a default, so that all older records stay readable. `embeds`
-    is the JSON that `embeds_json` made, and `components` that of `serialize_components`.
+    New fields must be appended and have a default, so that all older records stay readable.
+    `embeds` is the JSON that `embeds_json` made, and `components` that of `serialize_components`.
     """
 
     id: int
@@ -220,7 +218,7 @@ class Message(Struct, frozen=True, gc=False, cache_hash=True, array_like=True, k
         )
 
 
-# Replies
+# Responses
 
 
 class MessageReferenceObject(Struct, gc=False, kw_only=True):
@@ -246,10 +244,10 @@ class MentionedUserObject(UserObject, gc=False, kw_only=True):
 
 
 class MessageObject(Struct, gc=False, kw_only=True):
-    """A message. `guild_id` and `member` are in events only; events of DMs have `channel_type`.
+    """A message. `guild_id` and `member` appear only in events, and `channel_type` in DM events.
 
     `nonce` is returned to the author once. `referenced_message` is null if the original was
-    deleted, and absent if the message is no reply.
+    deleted, and absent if the message is not a reply.
     """
 
     id: str
@@ -335,7 +333,7 @@ def message_object(
     with_content: bool = True,
     files: tuple[AttachmentObject, ...] = (),
 ) -> MessageObject:
-    """Return a message as it is shown.
+    """Serialize a message.
 
     `mentions` come from `user_json`, in events from `mention_json`. `referenced` is the message
     that this one replies to, None if it was deleted. `files` are the attachments; those that an
@@ -435,7 +433,7 @@ def message_json(message: Message, author: User) -> MessageObject:
 
 
 def add_interaction(rendered: MessageObject, message: Message, user: Callable[[int], User]) -> None:
-    """Add the interaction that a message answers, if there is one. `user` returns loaded users."""
+    """Add the metadata of the interaction that a message responds to. `user` looks up users."""
     interaction = message.interaction
     if interaction is not None:
         rendered.interaction_metadata = metadata = metadata_object(interaction, user)
@@ -473,7 +471,7 @@ AttachmentRequests = Annotated[list[AttachmentRequest], Meta(max_length=MAX_ATTA
 
 
 class AllowedMentions(Struct, kw_only=True):
-    """The mentions that a message may contain. Everything that is left out is forbidden."""
+    """The mentions that a message may contain. Everything that is omitted is forbidden."""
 
     parse: Annotated[list[Literal["users", "roles", "everyone"]], skipping_null(1521)] | None = None
     users: Ids | None = None
@@ -506,7 +504,7 @@ class MessageFields(Form, kw_only=True):
     sticker_ids: StickerIds | UnsetType | None = UNSET
 
     def problems(self) -> Iterable[FormProblem]:
-        """Yield what is wrong in embeds, components and allowed mentions."""
+        """Yield validation errors for embeds, components and allowed mentions."""
         if isinstance(self.embeds, list):
             yield from embed_problems(self.embeds)
         if self.components:
@@ -521,7 +519,7 @@ class FieldsWithPoll(MessageFields, kw_only=True):
     poll: PollCreate | None = None
 
     def problems(self) -> Iterable[FormProblem]:
-        """Yield what is wrong in the other fields and in the poll."""
+        """Yield validation errors for the inherited fields and the poll."""
         yield from super().problems()
         if self.poll is not None:
             yield from self.poll.problems()
@@ -529,7 +527,7 @@ class FieldsWithPoll(MessageFields, kw_only=True):
 
 @wire_name("MessageCreate")
 class MessageCreateForm(FieldsWithPoll, kw_only=True):
-    """Body of create_message."""
+    """Request body for create_message."""
 
     nonce: Nonce | UnsetType | None = UNSET
     enforce_nonce: bool | None = None
@@ -539,11 +537,11 @@ class MessageCreateForm(FieldsWithPoll, kw_only=True):
 
 
 class MessageEdit(MessageFields, kw_only=True):
-    """Body of update_message. Fields that are left out do not change."""
+    """Request body for update_message. Omitted fields are unchanged."""
 
 
 class BulkDelete(Form, kw_only=True):
-    """Body of bulk_delete_messages."""
+    """Request body for bulk_delete_messages."""
 
     messages: Annotated[list[Snowflake], Meta(min_length=2, max_length=100)]
 
@@ -553,7 +551,7 @@ class BulkDelete(Form, kw_only=True):
 
 
 class MessagesQuery(Struct, kw_only=True):
-    """Query of list_messages."""
+    """Query parameters for list_messages."""
 
     around: Snowflake | None = None
     before: Snowflake | None = None
@@ -562,7 +560,7 @@ class MessagesQuery(Struct, kw_only=True):
 
 
 class MessageCountQuery(Struct, kw_only=True):
-    """Query of count_messages."""
+    """Query parameters for count_messages."""
 
     after: Snowflake = 0
 

@@ -10,7 +10,7 @@ from hearth.core.serialization import Form, parse_timestamp
 from hearth.core.validation import FormProblem
 
 MAX_CHANNEL_PINS = 250
-"""Maximum pinned messages of a channel."""
+"""Maximum pinned messages per channel."""
 
 
 class PinnedMessageObject(Struct, gc=False, kw_only=True):
@@ -28,7 +28,7 @@ class PinnedMessagesObject(Struct, gc=False, kw_only=True):
 
 
 class PinsQuery(Form, kw_only=True):
-    """Query of list_pins. `before` is the time of the last pin of the previous page."""
+    """Query parameters for list_pins. `before` is the time of the last pin of the previous page."""
 
     before: str | None = None
     limit: Annotated[int, Meta(ge=1, le=50)] = 50

@@ -1,4 +1,4 @@
-"""Reads of read states and mentions: a part of the `MetadataStore` port."""
+"""Queries for read states and mentions, as part of `MetadataStore`."""
 
 from collections.abc import Iterable, Sequence
 from typing import Protocol
@@ -19,7 +19,7 @@ class ReadStateStore(Protocol):
         ...
 
     async def cap_read_states(self, id: int) -> None:
-        """Lower each read state above `id` to it."""
+        """Clamp all read states to the message ID `id`."""
         ...
 
     async def mention_counts(
@@ -27,10 +27,10 @@ class ReadStateStore(Protocol):
     ) -> dict[int, int]:
         """Return the number of unread messages per channel that mention one of `targets`.
 
-        `targets` are the IDs of the user, the user's roles and the user's guilds (for @everyone).
-        A message is unread if it comes after the read state and, in a guild, after the user
-        joined. Messages of blocked users do not count, nor do guilds that the user has left. In
-        the channels `muted`, only mentions of the user count. Channels without any are left out.
+        `targets` are the IDs of the user, the user's roles and the user's guilds (for @everyone). A
+        message is unread if it comes after the read state and, in a guild, after the user joined.
+        Messages of blocked users do not count, nor do guilds that the user has left. In the
+        channels `muted`, only mentions of the user count. Channels without any are omitted.
         """
         ...
 
@@ -46,17 +46,17 @@ class ReadStateStore(Protocol):
     ) -> list[Mention]:
         """Return up to `limit` messages in `channels` that mention one of `targets`.
 
-        Their IDs are between `after` and `before`, the newest first, each message once. Messages
-        that the user wrote or dismissed, that are older than the user's membership, or that come
-        from blocked users are left out.
+        Their IDs are between `after` and `before`, newest first, each message once. Messages that
+        the user wrote or dismissed, that are older than the user's membership, or that come from
+        blocked users are omitted.
         """
         ...
 
     async def trim_mentions(self, recent: int, badge: int) -> int:
         """Delete old mentions and dismissals of messages below the ID `recent`.
 
-        Return the number of deleted mentions. A mention that still counts as unread for somebody
-        stays if it names one user, or everybody in a private channel. Mentions of roles and of
-        @everyone are deleted below the ID `badge`.
+        Return the number of deleted mentions. A mention that still counts as unread for someone
+        stays if it names one user, or everyone in a DM. Mentions of roles and of @everyone are
+        deleted below the ID `badge`.
         """
         ...

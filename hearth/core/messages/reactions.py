@@ -67,7 +67,7 @@ class CountDetailsObject(Struct, gc=False, kw_only=True):
 
 
 class ReactionObject(Struct, gc=False, kw_only=True):
-    """All reactions to a message with one emoji. `me` tells whether the reader reacted."""
+    """All reactions to a message with one emoji. `me` indicates whether the reader reacted."""
 
     emoji: ReactionEmojiObject
     count: int
@@ -95,7 +95,7 @@ def reaction_object(emoji: ReactionEmoji, count: int, *, mine: bool) -> Reaction
 
 
 class ReactionsQuery(Struct, kw_only=True):
-    """Query of list_message_reactions_by_emoji. `type` 1 stands for super reactions."""
+    """Query parameters for list_message_reactions_by_emoji. `type` 1 stands for super reactions."""
 
     after: Snowflake | None = None
     limit: Annotated[int, Meta(ge=1, le=100)] = 25

@@ -20,7 +20,7 @@ import msgspec
 from hearth.core.messages.models import Message
 
 RECORD_VERSION = 1
-"""First byte of every record. A new number is needed only if fields cease to be appended."""
+"""The first byte of every record. Appending fields does not require a new version."""
 
 _VERSION_PREFIX = bytes([RECORD_VERSION])
 _CHECKSUM_TAG = 2
@@ -33,7 +33,7 @@ _decode = msgspec.msgpack.Decoder(Message).decode
 
 
 class CorruptRecordError(ValueError):
-    """Stored bytes are no message: they are damaged, or written by a later version of Hearth."""
+    """A record is corrupt, or was written by a newer version of Hearth."""
 
 
 def encode_record(message: Message) -> bytes:
@@ -43,12 +43,10 @@ def encode_record(message: Message) -> bytes:
 
 @lru_cache(2048)
 def decode_record(record: bytes) -> Message:
-    """Return the message of a record. Raises `CorruptRecordError`.
+    """Decode a record, or raise `CorruptRecordError`.
 
-    A message is read soon after it was written: by the journal's consumers, and by many readers of
-    the newest page. The newest results are therefore remembered.
-    Fields that an older record lacks get their defaults. Fields that a later version added are
-    ignored.
+    Missing fields get their defaults, and unknown ones are ignored. Results are cached, because
+    journal consumers and many clients read a message right after it is written.
     """
     if record[:1] != _VERSION_PREFIX:
         if not record:
@@ -63,18 +61,16 @@ def decode_record(record: bytes) -> Message:
 
 
 def add_checksum(key: bytes, record: bytes) -> bytes:
-    """Return `record` behind the checksum that binds it to its key in the log."""
+    """Prefix a record with a checksum that also covers its key."""
     return _checksum.pack(_CHECKSUM_TAG, crc32(key + record)) + record
 
 
 @lru_cache(2048)
 def verify_checksum(key: bytes, stored: bytes) -> bytes:
-    """Return the record that the log keeps under `key`.
+    """Verify a stored value and return its record, or raise `CorruptRecordError`.
 
-    Raises `CorruptRecordError` if it is damaged.
-
-    A record without a checksum must at least be the message that its key names. The newest results
-    are remembered, as those of `decode_record` are: the same bytes need no second checksum.
+    A legacy record without a checksum must at least decode to the message that `key` names. Results
+    are cached, as in `decode_record`.
     """
     if stored[:1] == _CHECKSUM_PREFIX and len(stored) >= _checksum.size:
         record = stored[_checksum.size :]

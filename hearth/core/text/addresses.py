@@ -7,13 +7,13 @@ from hearth.core.text.unicode import normalize
 
 _PUNYCODE = re.compile(r"\bxn--([a-z0-9-]{1,59})", re.IGNORECASE | re.ASCII)
 _AUTHORITY = re.compile(r"^(?:\w+:/+)?[^/]{1,300}")
-"""The part of a URL that browsers normalize. NFKC can make a text 18 times as long."""
+"""The part of a URL that browsers normalize. NFKC can make a string 18 times as long."""
 _MAX_LABELS = 8
-"""Maximum labels of one URL that are decoded."""
+"""Maximum labels per URL that are decoded."""
 
 
 def ascii_domain(domain: str) -> str:
-    """Return a domain as DNS has it (UTS #46). An invalid one is returned unchanged."""
+    """Convert a domain to ASCII (UTS #46). An invalid one is returned unchanged."""
     if domain.isascii() or len(domain) > 253:
         return domain
     import idna
@@ -25,7 +25,7 @@ def ascii_domain(domain: str) -> str:
 
 
 def deliverable_email(address: str) -> str:
-    """Return an address as SMTP gets it. Only a non-ASCII local part still needs SMTPUTF8."""
+    """Return an email address in its SMTP form. Only a non-ASCII local part needs SMTPUTF8."""
     local, at, domain = address.rpartition("@")
     return normalize("NFC", local) + at + ascii_domain(domain) if at else address
 
@@ -39,7 +39,7 @@ def readable_url(url: str) -> str:
 
 def _decode_label(label: re.Match[str]) -> str:
     try:
-        # The second round trip refuses surrogates.
+        # The second round trip rejects surrogates.
         return label[1].encode().decode("punycode").encode().decode()
     except UnicodeError:
         return label[0]

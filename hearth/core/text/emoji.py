@@ -1,4 +1,4 @@
-"""Recognises Unicode emoji, and returns the one spelling that reactions are stored under.
+"""Recognizes Unicode emoji, and returns the one spelling that reactions are stored under.
 
 The tables hold hexadecimal code points. tests/unit/derive_emoji.mjs derives them from the emoji
 data of Unicode 17.0 (Unicode License v3).
@@ -121,7 +121,7 @@ _REGIONAL_INDICATORS = range(0x1F1E6, 0x1F200)
 _KEYCAP_BASES = frozenset(map(ord, "0123456789#*"))
 
 MAX_CODE_POINTS = 32
-"""Maximum code points of an emoji; all real ones are shorter."""
+"""Maximum code points per emoji; all real ones are shorter."""
 
 CUSTOM_EMOJI_PATTERN = re.compile(r"(?:a?:)?[^:]*:([0-9]{1,20})")
 """A guild's emoji in a path: `name:id`. Some libraries leave `a:` or `:` in front of it."""

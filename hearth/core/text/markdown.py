@@ -18,7 +18,9 @@ TokenKind = Literal[
 
 
 class MarkdownToken(NamedTuple):
-    """A piece of a text. A `target` is the URL behind a link's label, and a `break` ends a block.
+    """A piece of a string.
+
+    A `target` is the URL behind a link's label, and a `break` ends a block.
 
     `text` is an ID for mentions, seconds and style for a time, and otherwise what is written.
     """
@@ -28,7 +30,7 @@ class MarkdownToken(NamedTuple):
 
 
 MAX_DEPTH = 16
-"""Maximum nesting of markup. Deeper marks stay text."""
+"""Deeper markup is treated as plain text."""
 
 URL_ENDS = (
     r"\s<\u201c\u201d\xab\xbb\u3001\u3002\u3008-\u3011\u3014-\u3017"
@@ -76,7 +78,7 @@ _VALID_URL = re.compile(
 
 
 def parse(source: str) -> tuple[MarkdownToken, ...]:
-    """Return the tokens of a text."""
+    """Return the tokens of a string."""
     if source[:1] not in " #->0123456789" and not _SPECIAL.search(source):
         return (MarkdownToken("text", source),)
     return _parse(source)
@@ -125,7 +127,9 @@ class _Parser:
     def __init__(self, source: str, out: list[MarkdownToken], depth: int, *, quoted: bool) -> None:
         self._source, self._out, self._depth, self._quoted = source, out, depth, quoted
         self._dead_ends: dict[str, set[int]] = {}
-        """For each mark, the positions from which it never closes. They keep parsing linear."""
+        """Memoizes the positions from which a delimiter never closes, which keeps parsing
+        linear.
+        """
 
     def _nested(self, source: str, *, quoted: bool = False) -> "_Parser":
         return _Parser(source, self._out, self._depth + 1, quoted=quoted or self._quoted)
@@ -261,7 +265,7 @@ class _Parser:
         return 0
 
     def _find_closing(self, start: int, mark: str) -> int:
-        """Return where a mark closes that opened right before `start`, or 0."""
+        """Return the position of the closing delimiter for one that ends at `start`, or 0."""
         source, passed = self._source, list[int]()
         dead_ends, search = self._dead_ends.setdefault(mark, set()), _MARK_STOPS[mark[0]].search
         at = start + source.startswith(mark, start)
@@ -314,7 +318,7 @@ def _in_word(character: str) -> bool:
 def _trim_url(url: str) -> str:
     """Return a bare URL without the punctuation of the sentence around it."""
     unopened = url.count(")") - url.count("(")
-    # Browsers refuse some URLs, and each one that starts inside those trims the same tail again.
+    # Browsers reject some URLs, and each one that starts inside those trims the same tail again.
     for _ in range(_MAX_TRIMMED):
         last = url[-1]
         if last == ")" and unopened > 0:

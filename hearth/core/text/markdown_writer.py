@@ -49,7 +49,7 @@ def write_line(spans: Iterable[Span]) -> str:
 
 
 def escape(text: str) -> str:
-    """Return Markdown that shows a text literally. URLs in it stay links."""
+    """Return Markdown that shows a string literally. URLs in it stay links."""
     return "\n".join(write_line([Span(line)]) for line in text.split("\n"))
 
 
@@ -133,7 +133,7 @@ def _run_end(spans: Sequence[Span], start: int, mark: str) -> int:
 
 
 def _wrap(markdown: str, mark: str) -> str:
-    """Put marks around a text. They work only inside of its outer whitespace."""
+    """Wrap text in a delimiter, which must go inside any leading and trailing whitespace."""
     inner = markdown.strip()
     if not inner:
         return markdown

@@ -25,7 +25,7 @@ class TextPart(NamedTuple):
 
 
 def message_parts(message: Message) -> list[TextPart]:
-    """Return the texts of a message. A forward has those of its original."""
+    """Return a message's texts. A forward has those of its original."""
     parts = [TextPart("text", text)] if (text := message.text) else []
     if message.poll is not None:
         parts += _parts("text", *message.poll.texts)

@@ -44,7 +44,7 @@ _SHORTCODE = re.compile(r"(?<![0-9A-Za-z]):(?=([\w+-]{1,64}(?:::skin-tone-[2-6])
 
 
 def replace_shortcodes(text: str) -> str:
-    """Replace names such as `:warning:` in a text that has no code and no URLs."""
+    """Replace names such as `:warning:` in a string that has no code and no URLs."""
     pieces, end = list[str](), 0
     for found in _SHORTCODE.finditer(text) if ":" in text else ():
         is_scope = text.endswith(":", end, found.start())  # As in `std::x::y`.

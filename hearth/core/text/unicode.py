@@ -35,9 +35,9 @@ _MAX_GRAPHEME = 128
 
 
 def codec_for(charset: str) -> str:
-    """Return the codec for a charset that a sender names, or raise `LookupError`.
+    """Return the codec for an untrusted charset name, or raise `LookupError`.
 
-    Some of Python's codecs are no charsets, and take quadratic time.
+    Some Python codecs are not charsets, and take quadratic time.
     """
     name = codecs.lookup(charset).name
     if name in _NOT_CHARSETS:
@@ -46,7 +46,7 @@ def codec_for(charset: str) -> str:
 
 
 def normalize(form: Literal["NFC", "NFD", "NFKC", "NFKD"], text: str) -> str:
-    """Normalize a text in linear time.
+    """Normalize a string in linear time.
 
     Python sorts combining marks in quadratic time, so longer runs than any language has are
     normalized in pieces.
@@ -92,7 +92,7 @@ def ellipsize(text: str, length: int) -> str:
 
 
 def single_line(text: str) -> str:
-    """Return a text without line breaks, control characters and directional overrides.
+    """Return a string without line breaks, control characters and directional overrides.
 
     Joiners stay, because Persian, Indic scripts and emoji need them.
     """

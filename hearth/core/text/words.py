@@ -33,7 +33,7 @@ VARIANTS = {
     # Hindi's chandrabindu, and the chillu letters of Malayalam.
     "\u0901": "\u0902", "ൺ": "ണ്", "ൻ": "ന്", "ർ": "ര്", "ൽ": "ല്", "ൾ": "ള്",
 }  # fmt: skip
-"""Letters that people type in several ways, with the one that stands for all."""
+"""Letters that users type in several ways, with the one that stands for all."""
 
 _VARIANT = re.compile(rf"[{''.join(VARIANTS)}]|[^\D0-9]")
 _BETWEEN_KOREAN = re.compile(r"(?<=[가-힣])(?=[\W_]++[가-힣])")
@@ -70,7 +70,7 @@ _WITHOUT_SPACES = (
 
 
 class _TranslationTable(dict[int, str]):
-    """Translates characters. It remembers a limited number, as there are too many."""
+    """A lazily filled `str.translate` table, with bounded size."""
 
     def __missing__(self, code: int) -> str:
         found = _translate_char(code)
@@ -99,11 +99,11 @@ def is_unspaced_script(character: str) -> bool:
 _TABLE = _TranslationTable()
 
 _ASCII = "".join(_translate_char(code).lower() for code in range(128)).encode().ljust(256)
-"""The same for bytes, which is ten times as fast. It also makes letters small."""
+"""A bytes table for ASCII, which is ten times faster and also lowercases."""
 
 
 def tokenize(text: str) -> list[str]:
-    """Return the words of a text in their order.
+    """Return the words of a string in their order.
 
     They contain letters, numbers, marks and symbols only, nothing that has a meaning in SQL.
     """
@@ -117,7 +117,7 @@ def tokenize(text: str) -> list[str]:
 
 
 def fold(text: str) -> str:
-    """Return a text in the form in which every search compares it."""
+    """Return a string in the form in which every search compares it."""
     if text.isascii():
         return text.lower()
     bare = _IGNORED.sub("", normalize("NFKD", text)).casefold()
@@ -126,10 +126,10 @@ def fold(text: str) -> str:
 
 
 def index_terms(text: str) -> list[str]:
-    """Return the words of a text, followed by other spellings that should find it.
+    """Return the words of a string, followed by other spellings that should find it.
 
-    These are Arabic and Hebrew words without their prefixes, the halves of Persian compounds,
-    and German words with "ue" for "ü".
+    These are Arabic and Hebrew words without their prefixes, the halves of Persian compounds, and
+    German words with "ue" for "ü".
     """
     found = tokenize(text)
     if text.isascii():
@@ -154,6 +154,6 @@ def with_extras(found: list[str], extras: Sequence[str]) -> list[str]:
 
 
 def search_terms(query: str) -> list[str]:
-    """Return the terms of a search among names. Each must be part of a name's `tokenize`."""
+    """Split a name search into terms. Each must be a substring of the tokenized name."""
     parts = re.split(r"[\s!-/:-@\[-`{-~\u2010-\u2027\u3001\u3002]", fold(query))
     return [term for part in parts if (term := " ".join(tokenize(part)))]

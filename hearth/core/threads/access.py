@@ -1,7 +1,7 @@
-"""The answer to "may this member read it?" for channels and threads alike.
+"""Read access checks for channels and threads.
 
-An archived thread is in a snapshot only while it is in use. `ArchivedThreadCache.extend_snapshot`
-returns a snapshot that has the archived threads of some IDs.
+A snapshot holds an archived thread only while it is in use. Use
+`ArchivedThreadCache.extend_snapshot` to add others.
 """
 
 from collections.abc import Iterable
@@ -52,7 +52,7 @@ def can_view_private_threads(snapshot: Snapshot, member: Member, parent: Channel
 
 
 def visible_threads(snapshot: Snapshot, member: Member, threads: Iterable[Thread]) -> list[Thread]:
-    """Return those of the snapshot's `threads` that a member sees. A deleted channel has none."""
+    """Return the snapshot's `threads` that a member sees. A deleted channel has none."""
     found: list[Thread] = []
     # Threads of one channel differ only in whether they are private, and whether the member is in.
     known: dict[tuple[int | None, bool], bool] = {}

@@ -1,4 +1,4 @@
-"""Events of threads and their members (Discord topics "Gateway events" and "Threads")."""
+"""Gateway events for threads and their members (Discord topics "Gateway events" and "Threads")."""
 
 from typing import Any
 
@@ -71,7 +71,7 @@ class ThreadUpdate(ThreadEvent):
 @event("THREAD_DELETE", intent=Intent.GUILDS, to="channel")
 @wire_name("ThreadDelete")
 class ThreadDelete(ThreadEvent):
-    """A thread was deleted, or a person was removed from a private thread."""
+    """A thread was deleted, or a user was removed from a private thread."""
 
     channel: Channel
     members: tuple[ThreadMember, ...] = ()
@@ -136,7 +136,7 @@ class ThreadMemberUpdate(Event):
 @event("THREAD_LIST_SYNC", intent=Intent.GUILDS, to="user")
 @wire_name("ThreadListSync")
 class ThreadListSync(Event):
-    """The user has gained channels with active threads, or a person's client asked for all."""
+    """The user gained access to channels with active threads, or the client requested them all."""
 
     user: int
     threads: list[Thread]

@@ -1,4 +1,4 @@
-"""Posts of forums in requests and replies. A post is a thread whose first message has its ID."""
+"""Forum post models. A post is a thread that shares its ID with its first message."""
 
 from collections.abc import Iterable
 
@@ -11,13 +11,16 @@ from hearth.core.validation import FormProblem
 
 
 class ThreadOrPostBody(ThreadCreateBody, kw_only=True):
-    """Body of create_thread. `message` and `applied_tags` are for forums and media channels."""
+    """Request body for create_thread.
+
+    `message` and `applied_tags` are for forums and media channels.
+    """
 
     message: MessageCreateForm | None = None
     applied_tags: AppliedTags | None = None
 
     def problems(self) -> Iterable[FormProblem]:
-        """Yield what is wrong in the first message."""
+        """Yield validation errors for the first message."""
         for path, code, text in self.message.problems() if self.message else ():
             yield ("message", *path), code, text
 

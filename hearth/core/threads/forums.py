@@ -9,10 +9,10 @@ from hearth.core.guilds.display_names import name_limits
 from hearth.core.serialization import Snowflake, skipping_null
 
 MAX_TAGS = 20
-"""Maximum tags of a forum."""
+"""Maximum tags per forum."""
 
 MAX_APPLIED_TAGS = 5
-"""Maximum tags of a post."""
+"""Maximum tags per post."""
 
 
 class ChannelFlag(IntFlag):
@@ -40,7 +40,7 @@ class EmojiChoiceObject(Struct, gc=False, kw_only=True):
 
 
 class TagObject(EmojiChoiceObject, gc=False, kw_only=True):
-    """A tag in replies and events."""
+    """A tag in responses and events."""
 
     id: str
     name: str
@@ -50,7 +50,7 @@ class TagObject(EmojiChoiceObject, gc=False, kw_only=True):
 def default_reaction_object(
     emoji_id: int | None, emoji_name: str | None
 ) -> EmojiChoiceObject | None:
-    """Return the default reaction of a forum for a reply, or None if it has none."""
+    """Serialize a forum's default reaction, if it has one."""
     if emoji_id is None and emoji_name is None:
         return None
     shown_id = None if emoji_id is None else str(emoji_id)
@@ -58,7 +58,7 @@ def default_reaction_object(
 
 
 def tag_object(tag: ForumTag) -> TagObject:
-    """Return a tag for a reply."""
+    """Serialize a tag."""
     return TagObject(
         id=str(tag.id),
         name=tag.name,

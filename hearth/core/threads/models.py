@@ -78,7 +78,7 @@ def searchable_name(name: str) -> str:
     return " ".join(tokenize(name))
 
 
-# Replies
+# Responses
 
 
 class ThreadMemberObject(Struct, gc=False, kw_only=True):
@@ -94,7 +94,7 @@ class ThreadMemberObject(Struct, gc=False, kw_only=True):
 
 
 def thread_member_object(member: ThreadMember) -> ThreadMemberObject:
-    """Return a member of a thread for a reply or an event."""
+    """Serialize a member of a thread."""
     return ThreadMemberObject(
         id=str(member.thread_id),
         user_id=str(member.user_id),
@@ -119,7 +119,7 @@ class ThreadMetadataObject(Struct, gc=False, kw_only=True):
 
 
 class ThreadObject(Struct, gc=False, kw_only=True):
-    """A thread in replies and events. `member` is the reader, if the reader has joined."""
+    """A thread in responses and events. `member` is the reader, if the reader has joined."""
 
     id: str
     type: int
@@ -143,10 +143,7 @@ class ThreadObject(Struct, gc=False, kw_only=True):
 def thread_object(
     thread: Thread, last_id: int | None = None, last_pin_ms: int | None = None, reader_id: int = 0
 ) -> ThreadObject:
-    """Return a thread for a reply or an event.
-
-    The caller gives the newest message and the time of the newest pin, if it knows them.
-    """
+    """Serialize a thread. Pass the newest message ID and pin time if they are known."""
     channel, count, own = thread.channel, thread.count, thread.members.get(reader_id)
     last_id = last_id or count.last_id
     created_at_ms = channel.created_at_ms or created_ms(channel.id)
@@ -198,7 +195,7 @@ DEFAULT_ARCHIVE_MINUTES = 4320
 
 
 class ThreadFromMessage(Form, kw_only=True):
-    """Body of create_thread_from_message."""
+    """Request body for create_thread_from_message."""
 
     name: ChannelName
     auto_archive_duration: ArchiveMinutes | None = None
@@ -206,7 +203,7 @@ class ThreadFromMessage(Form, kw_only=True):
 
 
 class ThreadCreateBody(ThreadFromMessage, kw_only=True):
-    """Body of create_thread. Without a type, the thread is private."""
+    """Request body for create_thread. Without a type, the thread is private."""
 
     type: Literal[10, 11, 12] | None = None
     invitable: bool | None = None
@@ -216,7 +213,7 @@ PageSize = Annotated[int, Meta(ge=2, le=100)]
 
 
 class ArchivedQuery(Form, kw_only=True):
-    """Query of the lists of archived threads. `before` is a time of archiving."""
+    """Query parameters for the lists of archived threads. `before` is a time of archiving."""
 
     before: Annotated[str, Meta(max_length=64)] | None = None
     limit: PageSize = 50
@@ -228,30 +225,33 @@ class ArchivedQuery(Form, kw_only=True):
 
 
 class JoinedQuery(Struct, kw_only=True):
-    """Query of list_my_private_archived_threads. `before` is the ID of a thread."""
+    """Query parameters for list_my_private_archived_threads. `before` is the ID of a thread."""
 
     before: Snowflake | None = None
     limit: PageSize = 50
 
 
 class ThreadMemberQuery(Struct, kw_only=True):
-    """Query of get_thread_member."""
+    """Query parameters for get_thread_member."""
 
     with_member: bool = False
 
 
 class ThreadMembersQuery(ThreadMemberQuery, kw_only=True):
-    """Query of list_thread_members. Without `with_member` and `limit`, all members are listed."""
+    """Query parameters for list_thread_members.
+
+    Without `with_member` and `limit`, all members are listed.
+    """
 
     after: Snowflake = 0
     limit: Annotated[int, Meta(ge=1, le=100)] | None = None
 
 
 class ThreadSearchQuery(Struct, kw_only=True):
-    """Query of thread_search. A thread's name must contain each word of `name`.
+    """Query parameters for thread_search. A thread's name must contain each word of `name`.
 
-    Without `archived`, active and archived threads are found. `slop` has no effect, and
-    "relevance" sorts like "last_message_time".
+    Without `archived`, active and archived threads are found. `slop` has no effect, and "relevance"
+    sorts like "last_message_time".
     """
 
     name: Annotated[str, Meta(max_length=100)] | None = None
@@ -270,11 +270,10 @@ class ThreadSearchQuery(Struct, kw_only=True):
 
 
 class ThreadFilter(Struct, frozen=True, kw_only=True):
-    """The threads of one channel that a list or a search asks the directory for.
+    """Criteria for listing or searching a channel's threads.
 
-    With a `member_id`, private threads count only if this user has joined them, and likewise with
-    a `sponsor_id`. `before` and `after` limit the IDs, and `archived_before_ms` the time of
-    archiving.
+    With `member_id` or `sponsor_id`, private threads match only if that user has joined them.
+    `before` and `after` bound the ID, and `archived_before_ms` the archive time.
     """
 
     parent_id: int

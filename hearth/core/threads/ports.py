@@ -1,4 +1,4 @@
-"""Reads of threads: a part of the `MetadataStore` port."""
+"""Queries for threads, as part of `MetadataStore`."""
 
 from collections.abc import Iterable
 from typing import Protocol
@@ -18,11 +18,11 @@ class ThreadStore(Protocol):
     async def find_threads(
         self, criteria: ThreadFilter, limit: int, offset: int = 0
     ) -> list[Thread]:
-        """Return a page of the threads that fit a filter, in the filter's order."""
+        """Return a page of matching threads, in the filter's order."""
         ...
 
     async def count_threads(self, criteria: ThreadFilter) -> int:
-        """Return the number of threads that fit a filter."""
+        """Count the matching threads."""
         ...
 
     async def thread_ids(

@@ -1,4 +1,4 @@
-"""Events of a user's own account."""
+"""Gateway events for accounts, presence, typing, relationships and settings."""
 
 from typing import Any, ClassVar
 
@@ -110,7 +110,7 @@ class TypingStart(Event):
 
 
 class UserEvent(Event):
-    """An event for one person."""
+    """An event for one user."""
 
     user: int
 
@@ -234,7 +234,7 @@ class UserSettingsProtoUpdate(UserEvent):
 @event("USER_GUILD_SETTINGS_UPDATE", intent=USERS_ONLY_INTENT, to="user")
 @wire_name("UserGuildSettingsUpdate")
 class UserGuildSettingsUpdate(UserEvent):
-    """The notification settings of a guild or of private channels changed."""
+    """The notification settings of a guild or of DMs changed."""
 
     settings: NotificationSettingsObject
 

@@ -13,12 +13,12 @@ from hearth.core.wire_names import wire_name
 
 @wire_name("User")
 class User(Struct, frozen=True, gc=False, cache_hash=True, kw_only=True):
-    """The account of a person or bot. `flags` are the public user flags.
+    """A human or bot user. `flags` are the public user flags.
 
-    `skeleton` is the shape of the name (`core.names`). Two accounts never share it.
+    `skeleton` is the name's unique confusable skeleton (see `usernames.py`).
 
-    An imported author belongs to the guild `imported_in`, and has no log-in. Others see the old
-    username `imported_name`, which several users can have.
+    An imported author belongs to the guild `imported_in` and cannot log in. Others see
+    `imported_name`, which does not have to be unique.
     """
 
     id: int
@@ -44,7 +44,7 @@ def deleted_username(user_id: int) -> str:
 
 @wire_name("Credential")
 class Credential(Struct, frozen=True, gc=False, kw_only=True):
-    """The argon2id hash of a person's password, in PHC form.
+    """The argon2id hash of a user's password, in PHC form.
 
     It is empty for accounts without a password: before the first one is set, and after deletion.
     """
@@ -69,7 +69,7 @@ class Token(Struct, frozen=True, gc=False, kw_only=True):
 
 
 CONTENT_INTENT_FLAGS = 1 << 18 | 1 << 19
-"""Two application flags. One of them is enough for the intent MESSAGE_CONTENT."""
+"""Either of these application flags enables the MESSAGE_CONTENT intent."""
 
 
 @wire_name("Application")
@@ -142,7 +142,7 @@ class UserObject(Struct, gc=False, kw_only=True):
 class PrivateUserObject(UserObject, gc=False, kw_only=True):
     """A user as shown to themselves.
 
-    `verified` is false while the person has not confirmed their e-mail address. Accounts without an
+    `verified` is false while the user has not confirmed their email address. Accounts without an
     address count as verified.
     """
 
@@ -157,7 +157,7 @@ class PrivateUserObject(UserObject, gc=False, kw_only=True):
     pronouns: str | UnsetType = ""
     token: str | UnsetType = UNSET
     operator: bool | UnsetType = UNSET
-    """Present for people who can open the console of the server."""
+    """Present for users who can open the console of the server."""
 
 
 def user_object(user: User) -> UserObject:
@@ -216,7 +216,10 @@ def private_user_object(
 
 @wire_name("Login")
 class LoginForm(Struct, kw_only=True):
-    """Body of login (discord-userdoccers, "Authentication"). The limits keep hashing fast."""
+    """Request body for login (discord-userdoccers, "Authentication").
+
+    The limits keep hashing fast.
+    """
 
     login: Annotated[str, Meta(min_length=1, max_length=320)]
     password: Annotated[str, Meta(min_length=1, max_length=1024)]

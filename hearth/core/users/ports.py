@@ -1,4 +1,4 @@
-"""Reads of users and what connects them: a part of the `MetadataStore` port."""
+"""Queries for users and what connects them, as part of `MetadataStore`."""
 
 from collections.abc import Iterable
 from typing import Protocol
@@ -11,7 +11,7 @@ from hearth.core.users.settings import NotificationSettings, UserState
 
 
 class UserStore(Protocol):
-    """Users, their private channels, relationships, notes and settings."""
+    """Users, their DMs, relationships, notes and settings."""
 
     async def users(self, ids: Iterable[int]) -> list[User]:
         """Return the users that exist among `ids`, by ID."""
@@ -24,16 +24,14 @@ class UserStore(Protocol):
     async def ready_data(self, user_id: int, *, bot: bool = False) -> ReadyData:
         """Return everything that READY needs about a user.
 
-        A `bot` gets no private channels and no watchers: it can have thousands of them.
+        A `bot` gets no DMs and no watchers: it can have thousands of them.
         """
         ...
 
     async def presence_audiences(
         self, user_ids: Iterable[int]
     ) -> dict[int, tuple[list[int], list[int]]]:
-        """Return who sees each user's presence: IDs of guilds, and of users as in
-        `presence_watchers`.
-        """
+        """Return the guild IDs and user IDs that see each user's presence."""
         ...
 
     async def user_by_name(self, username: str) -> User | None:
@@ -41,7 +39,7 @@ class UserStore(Protocol):
         ...
 
     async def open_dms(self, user_id: int) -> list[DmChannel]:
-        """Return the private channels in a user's list, by ID."""
+        """Return the DMs in a user's list, by ID."""
         ...
 
     async def memberships(self, user_ids: Iterable[int], *, private: bool) -> list[tuple[int, int]]:
@@ -49,21 +47,21 @@ class UserStore(Protocol):
         ...
 
     async def recipient_rows(self, user_id: int) -> list[Recipient]:
-        """Return a user's place in each private channel, also in closed ones."""
+        """Return a user's recipient rows, including those of closed DMs."""
         ...
 
     async def dm_channel_ids(self, user_id: int) -> list[int]:
-        """Return the IDs of all private channels that a user is in, ascending."""
+        """Return the IDs of all DMs that a user is in, ascending."""
         ...
 
     async def dm_by_pair(self, pair: str) -> int | None:
-        """Return the ID of two users' DM (`models.private.pair_of`)."""
+        """Return the ID of the DM with this `dm_pair_key`."""
         ...
 
     async def shared_guilds(self, user_id: int, other_id: int, wall_ms: int) -> dict[int, bool]:
-        """Return the guilds of both users, each with whether it lets `user_id` begin DMs.
+        """Map the users' shared guilds to whether each lets `user_id` start a DM.
 
-        A guild does not while it has paused DMs or holds `user_id` back.
+        A guild does not while its DMs are paused or the user is on hold.
         """
         ...
 
@@ -96,25 +94,22 @@ class UserStore(Protocol):
         ...
 
     async def notification_settings(self, user_id: int) -> list[NotificationSettings]:
-        """Return a user's notification settings, by guild ID. ID 0 means private channels."""
+        """Return a user's notification settings, by guild ID. ID 0 means DMs."""
         ...
 
     async def settings_with_overrides(
         self, user_id: int, guild_id: int, channel_id: int | None, limit: int
     ) -> list[NotificationSettings]:
-        """Return up to `limit` settings that follow those of a user in a guild.
+        """Return up to `limit` settings rows after the cursor (`user_id`, `guild_id`).
 
-        They have settings for this channel, or for any channel.
+        Only rows with an override for `channel_id` match, or with any override if it is None.
         """
         ...
 
     async def existing_channels(self, channel_ids: Iterable[int]) -> set[int]:
-        """Return those of the channels that exist."""
+        """Return the channels that exist."""
         ...
 
     async def user_state(self, user_id: int) -> UserState:
-        """Return everything stored about a user's view of others and of notifications.
-
-        Each list is in order of its key.
-        """
+        """Return a user's relationships, notes, settings and read states, each ordered by key."""
         ...

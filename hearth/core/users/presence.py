@@ -33,7 +33,7 @@ class SharedPresence(Struct, frozen=True, gc=False):
     clients: dict[str, str]
 
     def for_user(self, user_id: int) -> Presence:
-        """Return the presence of a user who shows this."""
+        """Return this presence for a specific user."""
         return Presence(
             user_id=user_id, status=self.status, activities=self.activities, clients=self.clients
         )
@@ -71,7 +71,7 @@ def presence_object(
 Status = Literal["online", "dnd", "idle", "invisible", "offline"]
 
 MAX_ACTIVITIES = 10
-"""Maximum activities of one session."""
+"""Maximum activities per session."""
 
 MAX_ACTIVITIES_BYTES = 4096
 """Maximum size of a session's activities as JSON: every member of its guilds receives them."""
@@ -83,7 +83,7 @@ MAX_DEPTH = 8
 class PresencePut(Struct, kw_only=True):
     """The presence that one session set by opcode 3 or IDENTIFY ("Update presence").
 
-    Read client input with `parse_presence`, which never refuses a presence.
+    Read client input with `parse_presence`, which never rejects a presence.
     """
 
     status: Status = "online"
@@ -105,10 +105,10 @@ class PresencePut(Struct, kw_only=True):
 
 
 def parse_presence(payload: Any) -> PresencePut | None:
-    """Return the presence in a client's decoded JSON, or None if `payload` is no object.
+    """Parse a client's presence, or return None if `payload` is not an object.
 
-    An invalid field gets its default value. Libraries send such fields without a setting of
-    their user, so a wrong presence must never end a connection.
+    Invalid fields get their defaults. Some libraries send such fields by default, so an invalid
+    presence must never close the connection.
     """
     if not isinstance(payload, dict):
         return None
@@ -166,16 +166,16 @@ class ClientPresence(Struct, frozen=True, gc=False):
 
 
 class SessionPresence(Struct, frozen=True, gc=False, array_like=True):
-    """The new presence of a session, on its way to the owner. No `put` means its end."""
+    """A session's presence update for the leader. `put` is None when the session ends."""
 
     user_id: int
     session_id: str
     client: str
     put: PresencePut | None
     quiet: bool = False
-    """Whether nobody is told, because the presence is the same as before a restart."""
+    """Suppresses events, for a presence that is restored after a restart."""
     was_seen: bool = False
-    """Whether others may have seen the session so far. A new owner does not know that."""
+    """Whether others may have seen the session, which a new leader cannot know."""
 
 
 class SessionPresences(Struct):
@@ -185,7 +185,7 @@ class SessionPresences(Struct):
 
 
 class PresenceChange(Struct, frozen=True, gc=False):
-    """A user's presence on its way to guilds and friends; None means offline or invisible."""
+    """A presence to publish to guilds and friends. None means offline or invisible."""
 
     user_id: int
     presence: Presence | None
@@ -194,7 +194,7 @@ class PresenceChange(Struct, frozen=True, gc=False):
     """Whether the user has no session left."""
     for_friends: bool = False
     was_seen: bool = False
-    """Whether clients may know a presence from a former owner, which this change ends."""
+    """Whether clients may still have a presence from a previous leader, which this retracts."""
     only_in: int = 0
     """The guild that gets the presence, or 0 for all guilds of the user."""
 
@@ -208,7 +208,7 @@ class ClientInfo(Struct, gc=False, kw_only=True):
 
 
 class SessionObject(Struct, gc=False, kw_only=True):
-    """One session of a person, as shown to all sessions of this person."""
+    """One session of a user, as shown to all sessions of this user."""
 
     session_id: str
     status: str
@@ -261,7 +261,7 @@ NO_ACTIVITIES = b"[]"
 
 
 def intern_presence(presence: Presence | SharedPresence) -> SharedPresence:
-    """Return what a presence shows. An object for each user would take up to 500 bytes."""
+    """Return a shareable presence. A separate object would take up to 500 bytes per user."""
     status, activities, clients = presence.status, presence.activities, presence.clients
     if len(clients) != 1:
         return SharedPresence(intern(status), activities, clients)
@@ -272,7 +272,7 @@ def intern_presence(presence: Presence | SharedPresence) -> SharedPresence:
 
 
 def clear_interned_presences() -> None:
-    """Let `intern_presence` return none of the objects that it has returned so far."""
+    """Make `intern_presence` return new objects from now on."""
     _interned_presence.cache_clear()
 
 

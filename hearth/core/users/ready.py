@@ -1,4 +1,4 @@
-"""Everything stored about a user that READY shows, read together."""
+"""The stored user data that authentication and READY need."""
 
 from msgspec import Struct
 
@@ -9,13 +9,13 @@ from hearth.core.users.settings import UserState
 
 
 class ReadyData(Struct, frozen=True, gc=False, kw_only=True):
-    """The stored data of a user who logs in, beside guilds and mentions."""
+    """The stored data for a user's READY event, apart from guild contents and mentions."""
 
     guild_ids: list[int]
     private_ids: list[int] = []
-    """All private channels of the user."""
+    """All DMs of the user."""
     private: list[DmChannel] = []
-    """The private channels in the user's list."""
+    """The DMs in the user's list."""
     account: Account | None = None
     mfa: bool = False
     address: EmailAddress | None = None
@@ -25,7 +25,7 @@ class ReadyData(Struct, frozen=True, gc=False, kw_only=True):
 
 
 class TokenOwner(Struct, frozen=True, gc=False):
-    """The owner of a token, with what decides about their rights."""
+    """A token's user, with the fields that affect authorization."""
 
     user_id: int
     mfa: bool

@@ -10,7 +10,7 @@ from hearth.core.users.models import User, UserObject, user_object
 from hearth.core.wire_names import wire_name
 
 MAX_RELATIONSHIPS = 1000
-"""Maximum friends and requests of a person, and maximum blocked users."""
+"""Maximum friends and requests per user, and maximum blocked users."""
 
 MAX_NOTES = 5000
 MAX_NICKNAME_LENGTH = 32
@@ -47,7 +47,7 @@ class UserNote(Struct, frozen=True, gc=False, kw_only=True):
     note: str
 
 
-# Replies
+# Responses
 
 
 class RelationshipObject(Struct, gc=False, kw_only=True):
@@ -89,25 +89,28 @@ def note_object(note: UserNote) -> NoteObject:
 
 
 class RelationshipPut(Struct, kw_only=True):
-    """Body of create_relationship: `type` 2 blocks the user. Otherwise, it is a friend request."""
+    """Request body for create_relationship: `type` 2 blocks the user.
+
+    Otherwise, it is a friend request.
+    """
 
     type: Literal[1, 2] | UnsetType | None = UNSET
 
 
 class RelationshipPatch(Struct, kw_only=True):
-    """Body of update_relationship."""
+    """Request body for update_relationship."""
 
     nickname: Annotated[str, Meta(max_length=MAX_NICKNAME_LENGTH)] | UnsetType | None = UNSET
 
 
 class FriendRequest(Struct, kw_only=True):
-    """Body of send_friend_request. A discriminator is ignored: users have none."""
+    """Request body for send_friend_request. A discriminator is ignored: users have none."""
 
     username: Annotated[str, Meta(min_length=1, max_length=64)]
     discriminator: Any = None
 
 
 class NotePut(Struct, kw_only=True):
-    """Body of update_note. An empty note is deleted."""
+    """Request body for update_note. An empty note is deleted."""
 
     note: Annotated[str, Meta(max_length=MAX_NOTE_LENGTH)] | None = None

@@ -1,4 +1,4 @@
-"""A person's settings of clients and notifications, and read markers (discord-userdoccers)."""
+"""A user's settings of clients and notifications, and read states (discord-userdoccers)."""
 
 from collections.abc import Iterable
 from typing import Annotated, Any, Literal
@@ -12,7 +12,7 @@ from hearth.core.validation import FormProblem
 from hearth.core.wire_names import wire_name
 
 JSON_SETTINGS = 0
-"""The kind of settings in JSON. The kinds 1 to 3 are protocol buffers of clients."""
+"""Kinds 1 to 3 hold the clients' protocol buffers."""
 
 MAX_PROTO_BYTES = 128 * 1024
 """Maximum size of one kind of protocol buffers."""
@@ -25,7 +25,7 @@ MAX_OVERRIDES = 1000
 
 @wire_name("Setting")
 class UserSetting(Struct, frozen=True, gc=False, kw_only=True):
-    """One kind of a person's settings, as bytes."""
+    """One kind of a user's settings, as bytes."""
 
     user_id: int
     kind: int
@@ -50,7 +50,7 @@ class ChannelOverride(Struct, frozen=True, gc=False, kw_only=True):
 
 @wire_name("NotificationSettings")
 class NotificationSettings(Struct, frozen=True, gc=False, kw_only=True):
-    """The notification settings of a guild, or of private channels if `guild_id` is 0."""
+    """The notification settings of a guild, or of DMs if `guild_id` is 0."""
 
     user_id: int
     guild_id: int
@@ -75,7 +75,7 @@ class NotificationSettings(Struct, frozen=True, gc=False, kw_only=True):
 
 @wire_name("PinAck")
 class PinAck(Struct, frozen=True, gc=False, kw_only=True):
-    """The newest pin of a channel that a person has seen."""
+    """The newest pin of a channel that a user has seen."""
 
     user_id: int
     channel_id: int
@@ -84,14 +84,14 @@ class PinAck(Struct, frozen=True, gc=False, kw_only=True):
 
 @wire_name("DismissedMention")
 class DismissedMention(Struct, frozen=True, gc=False, kw_only=True):
-    """A mention that a person removed from the list of recent mentions."""
+    """A mention that a user removed from the list of recent mentions."""
 
     user_id: int
     message_id: int
 
 
 class UserState(Struct, frozen=True, gc=False, kw_only=True):
-    """A person's relationships, notes, settings and read markers."""
+    """A user's relationships, notes, settings and read states."""
 
     relationships: list[Relationship] = []
     notes: list[UserNote] = []
@@ -102,7 +102,7 @@ class UserState(Struct, frozen=True, gc=False, kw_only=True):
     dismissed_mentions: list[DismissedMention] = []
 
 
-# Replies
+# Responses
 
 
 class MuteConfig(Struct, gc=False, kw_only=True):
@@ -124,7 +124,7 @@ class ChannelOverrideObject(Struct, gc=False, kw_only=True):
 
 
 class NotificationSettingsObject(Struct, gc=False, kw_only=True):
-    """The notification settings of a guild, or of private channels without a `guild_id`."""
+    """The notification settings of a guild, or of DMs without a `guild_id`."""
 
     guild_id: str | None
     message_notifications: int
@@ -191,7 +191,7 @@ class ProtoObject(Struct, gc=False, kw_only=True):
 
 
 class AckObject(Struct):
-    """The reply of an ack."""
+    """The response to an ack."""
 
     token: None = None
 
@@ -203,7 +203,7 @@ class MentionCountObject(Struct, gc=False, kw_only=True):
 
 
 class ReadStateObject(Struct, gc=False, kw_only=True):
-    """The last message that a person has read in a channel, and the mentions after it."""
+    """The last message that a user has read in a channel, and the mentions after it."""
 
     id: str
     last_message_id: str
@@ -257,7 +257,7 @@ class ChannelOverridePatch(Struct, kw_only=True):
 
 
 class NotificationSettingsPatch(Form, kw_only=True):
-    """Body of update_notification_settings."""
+    """Request body for update_notification_settings."""
 
     message_notifications: NotificationLevel | UnsetType | None = UNSET
     muted: bool | UnsetType | None = UNSET
@@ -279,7 +279,7 @@ class NotificationSettingsPatch(Form, kw_only=True):
 
 
 class NotificationSettingsBulk(Form, kw_only=True):
-    """Body of update_all_notification_settings: changes by guild ID or `@me`."""
+    """Request body for update_all_notification_settings: changes by guild ID or `@me`."""
 
     guilds: Annotated[dict[str, NotificationSettingsPatch], Meta(max_length=200)]
 
@@ -290,14 +290,14 @@ class NotificationSettingsBulk(Form, kw_only=True):
 
 
 class ProtoPatch(Struct, kw_only=True):
-    """Body of update_proto_settings: the new protocol buffers in base64."""
+    """Request body for update_proto_settings: the new protocol buffers in base64."""
 
     settings: Annotated[str, Meta(max_length=MAX_PROTO_BYTES * 4 // 3 + 4)]
     required_data_version: int | None = None
 
 
 class AckPut(Struct, kw_only=True):
-    """Body of ack_message. `manual` marks the messages after this one as unread again."""
+    """Request body for ack_message. `manual` marks the messages after this one as unread again."""
 
     manual: bool | None = None
     mention_count: Annotated[int, Meta(ge=0, le=2**31 - 1)] | None = None
@@ -315,13 +315,15 @@ class BulkAck(Struct, kw_only=True):
 
 
 class BulkAckPut(Struct, kw_only=True):
-    """Body of ack_bulk."""
+    """Request body for ack_bulk."""
 
     read_states: Annotated[list[BulkAck], Meta(max_length=100)]
 
 
 class RecentMentionsQuery(Struct, kw_only=True):
-    """Query of list_recent_mentions: older than `before`, in one guild, and the kinds."""
+    """Query parameters for list_recent_mentions: older than `before`, in one guild, and the
+    kinds.
+    """
 
     before: Snowflake | None = None
     limit: Annotated[int, Meta(ge=1, le=100)] = 25
@@ -336,7 +338,7 @@ Ids = Annotated[list[Snowflake], Meta(max_length=1000)]
 
 
 class FriendSources(Struct, kw_only=True):
-    """The people who can send friend requests. `all` means everybody."""
+    """The users who can send friend requests. `all` means everyone."""
 
     all: bool = False
     mutual_friends: bool = False
@@ -344,7 +346,7 @@ class FriendSources(Struct, kw_only=True):
 
 
 class GuildFolder(Struct, kw_only=True):
-    """A folder in a person's list of guilds."""
+    """A folder in a user's list of guilds."""
 
     guild_ids: Ids
     id: int | None = None
@@ -362,7 +364,7 @@ class CustomStatus(Struct, kw_only=True):
 
 
 class UserSettingsPatch(Form, kw_only=True, omit_defaults=True):
-    """Body of update_user_settings, and the stored form. Other keys are ignored."""
+    """Request body for update_user_settings, and the stored form. Other keys are ignored."""
 
     afk_timeout: Annotated[int, Meta(ge=0, le=600)] | UnsetType = UNSET
     allow_accessibility_detection: bool | UnsetType = UNSET
@@ -409,7 +411,7 @@ class UserSettingsPatch(Form, kw_only=True, omit_defaults=True):
 
 
 class ClientLanguage(Struct, kw_only=True):
-    """Body of learn_locale: the header Accept-Language of a client."""
+    """Request body for learn_locale: the header Accept-Language of a client."""
 
     language: str
 
@@ -451,4 +453,4 @@ DEFAULT_USER_SETTINGS: dict[str, Any] = {
     "view_nsfw_commands": False,
     "view_nsfw_guilds": False,
 }
-"""The settings of a person who has changed nothing."""
+"""The settings of a user who has changed nothing."""

@@ -1,6 +1,6 @@
-"""The parts of a guild that a person's client follows: member lists, members and typing.
+"""Guild subscriptions: member list ranges, individual members and typing.
 
-(Community documentation of the Gateway's opcodes 14 and 37.)
+Based on community documentation of gateway opcodes 14 and 37.
 """
 
 from typing import Annotated
@@ -10,18 +10,18 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 from hearth.core.serialization import Snowflake
 
 MAX_SUBSCRIBED_CHANNELS = 5
-"""Maximum channels of one guild whose lists a session follows."""
+"""Per session and guild."""
 
 MAX_RANGES = 5
-"""Maximum ranges of one channel's list."""
+"""Maximum ranges per channel's list."""
 
 MAX_RANGE_ROWS = 100
-"""Maximum rows of one range."""
+"""Maximum rows per range."""
 
 MAX_ROW_INDEX = 1_000_000
 
 MAX_SUBSCRIBED_MEMBERS = 200
-"""Maximum members of one guild that a session follows by ID."""
+"""Per session and guild."""
 
 MAX_GUILDS_PER_COMMAND = 100
 """Maximum guilds in one command."""
@@ -30,7 +30,7 @@ RowNumber = Annotated[int, Meta(ge=0, le=MAX_ROW_INDEX)]
 
 
 class RowRange(Struct, frozen=True, gc=False, array_like=True):
-    """Rows of a list, from the first to the last, counted from 0."""
+    """An inclusive, zero-based range of member list rows."""
 
     start: RowNumber
     end: RowNumber
@@ -44,12 +44,11 @@ Ranges = Annotated[tuple[RowRange, ...], Meta(max_length=MAX_RANGES)]
 
 
 class GuildSubscription(Struct, frozen=True, kw_only=True):
-    """A change of what is followed. Fields that are left out keep their old value.
+    """A subscription update. Omitted fields are unchanged.
 
-    `channels` has the ranges of the member list beside each channel. `members` are followed for
-    their presence. `typing` asks for typing events in a large guild. `threads` asks once for
-    THREAD_LIST_SYNC with all active threads. Clients send further keys (activities,
-    member_updates), which have no effect.
+    `channels` holds member list ranges by channel. `members` subscribes to individual presences,
+    and `typing` to typing events in a large guild. `threads` requests one THREAD_LIST_SYNC with all
+    active threads. Other keys (activities, member_updates) are ignored.
     """
 
     channels: (

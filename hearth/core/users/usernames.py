@@ -20,7 +20,7 @@ RESERVED = frozenset(
         "clyde", "deleted_user", "deleteduser",
     )
 )  # fmt: skip
-"""Names that seem to speak for the server, or mean everybody."""
+"""Names that look official or like a mass mention."""
 
 _CONFUSABLES = str.maketrans(
     {
@@ -67,9 +67,9 @@ _MASS_MENTIONS = frozenset(map(skeleton, ("everyone", "here")))
 
 
 def username_problem(name: str, *, by_operator: bool = False) -> FormProblem | None:
-    """Return what is wrong with a person's name in normal form, or None.
+    """Return the validation error for a normalized username, or None.
 
-    The operator may use names that speak for the server.
+    The operator may use official-looking names.
     """
     path = ("username",)
     if not 2 <= len(name) <= 32:
@@ -91,9 +91,9 @@ def _is_allowed(character: str) -> bool:
 
 
 def bot_name_problem(name: str, *, by_operator: bool = False) -> FormProblem | None:
-    """Return what is wrong with a bot's name in normal form, or None. All scripts are allowed.
+    """Return the validation error for a normalized bot name, or None. Any script is allowed.
 
-    The operator may use names that speak for the server.
+    The operator may use official-looking names.
     """
     path = ("username",)
     if not 2 <= len(name) <= 32:

@@ -1,4 +1,4 @@
-"""Opens the message log of a data directory, whose messages can be in Cassandra."""
+"""Opens a data directory's message log, either local or backed by Cassandra."""
 
 import asyncio
 import secrets
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 MESSAGES_DIR = "messages"
 
 STARTS_FILE = "messages.starts"
-"""File with the last starts of a data directory whose messages are in Cassandra."""
+"""Records the recent starts of a data directory that uses Cassandra."""
 
 
 async def open_messages(
@@ -36,18 +36,16 @@ async def open_messages(
     lease: int | None = None,
     owns: Callable[[], bool] = lambda: True,
 ) -> LmdbLog:
-    """Open the messages of `data`.
+    """Open the message log in `data`. `address` is the `messages` setting, or None for local.
 
-    `address` is the setting `messages`, None for this disk alone.
+    `new` means that the server has no users yet, and `alone` that no other node shares its
+    metadata.
 
-    `new` says that the server has no users yet, and `alone` that `data` has the only metadata.
+    In a cluster, `lease` is this node's lease epoch, and `owns` is a thread-safe check that the
+    lease is still valid. A node with an older epoch cannot open the log. After the lease expires,
+    new messages are rejected and late writes are not acknowledged.
 
-    In a cluster of Hearths, `lease` is the epoch of this node's lease, and `owns` tells in any
-    thread whether the lease is still valid. A node with an older lease cannot open the messages.
-    Once the lease is over, messages are refused, and none is acknowledged that was stored later.
-
-    Raises `StorageOpenError`, and `StorageUnreachableError` if a keyspace that was used before is
-    away.
+    Raises `StorageOpenError`, or `StorageUnreachableError` if a known keyspace is unavailable.
     """
     upstream = None
     if address is not None:
@@ -80,10 +78,10 @@ async def open_messages(
 
 
 def follow_messages(data: Path, address: str, map_size_bytes: int) -> "Follower":
-    """Keep the copy in `data` current while another node owns the messages at `address`.
+    """Keep the replica in `data` in sync while another node is the leader.
 
-    An empty data directory joins the keyspace. Call `close` before `open_messages`, and keep the
-    lock of the directory until then. Raises `StorageOpenError`.
+    An empty data directory joins the keyspace. Call `close` before `open_messages`, and hold the
+    directory lock until then. Raises `StorageOpenError`.
     """
     require_driver()
     from hearth.store.cassandra.following import Follower
@@ -120,7 +118,7 @@ def connect_keyspace(
     lease: int | None,
     owns: Callable[[], bool] = lambda: True,
 ) -> "Cluster":
-    """Become the owner of the keyspace, and bring the copy up to date. See `open_messages`."""
+    """Become the keyspace's writer, and sync the local replica. See `open_messages`."""
     require_driver()
     from hearth.store.cassandra.fencing import StartupHistory
     from hearth.store.cassandra.keyspace import open_cluster
@@ -157,7 +155,7 @@ def transfer_to_cassandra(
     map_size_bytes: int,
     on_progress: "ProgressCallback" = lambda count: None,
 ) -> "KeyspaceCopyResult":
-    """Copy the messages of `data` into an empty keyspace. From then on, they belong together.
+    """Copy local messages into an empty keyspace, and bind the data directory to it.
 
     Raises `StorageOpenError`, `StorageUnavailableError`.
     """
@@ -175,7 +173,7 @@ def transfer_to_cassandra(
 
 
 def transfer_to_disk(data: Path, address: str, map_size_bytes: int) -> "KeyspaceCopyResult":
-    """Copy the messages of `data` to its disk, where they stay alone.
+    """Copy the messages to the local disk, and detach the data directory from its keyspace.
 
     Raises `StorageOpenError`, `StorageUnavailableError`.
     """
@@ -197,7 +195,7 @@ def transfer_to_disk(data: Path, address: str, map_size_bytes: int) -> "Keyspace
 
 
 def read_keyspace_id(data: Path) -> str:
-    """Return the ID that the keyspace of a data directory has, or an empty text."""
+    """Return the ID of the data directory's keyspace, or an empty string."""
     marker = data / CASSANDRA_ID_FILE
     return marker.read_text().strip() if marker.exists() else ""
 

@@ -29,7 +29,7 @@ class ChannelHeads:
     """The table in an open environment; `messages` is the table of messages."""
 
     def __init__(self, env: "lmdb.Environment", txn: "Txn", messages: Any, row: int) -> None:
-        """Open the table, and make it again if `row` is not the last row that it knows."""
+        """Open the table, and rebuild it unless it is current as of journal row `row`."""
         self.table = env.open_db(b"newest", txn=txn)
         self._messages = messages
         known = txn.get(_JOURNAL_ROW_KEY, db=self.table)
@@ -55,7 +55,7 @@ class ChannelHeads:
             }
 
     def refresh(self, txn: "Txn", channel_ids: Iterable[int], row: int | None = None) -> None:
-        """Update channels whose messages changed in the journal's row `row`, or outside of it."""
+        """Update channels whose messages changed in the journal's row `row`, or outside it."""
         with txn.cursor(self._messages) as cursor:
             for channel_id in channel_ids:
                 last = last_message_id(cursor, channel_id)
@@ -67,7 +67,7 @@ class ChannelHeads:
             txn.put(_JOURNAL_ROW_KEY, _pack(row), db=self.table)
 
     def check_integrity(self, txn: "Txn") -> Iterator[str]:
-        """Yield a sentence for each channel whose row is wrong."""
+        """Yield a message for each channel whose row is wrong."""
         recorded, found = self.all(txn), dict(_scan_heads(txn, self._messages))
         for channel_id in sorted(recorded.keys() | found.keys()):
             recorded_id, actual_id = recorded.get(channel_id), found.get(channel_id)
@@ -81,7 +81,7 @@ class ChannelHeads:
 def last_message_id(cursor: "Cursor", channel_id: int) -> int | None:
     """Return the newest ID of a channel, found by a cursor on the messages."""
     found = seek_last(cursor, _key.pack(channel_id, _MAX_UINT64))
-    while found and len(cursor.key()) != _key.size:  # A damaged key, which `check` names.
+    while found and len(cursor.key()) != _key.size:  # A corrupt key, which `check` names.
         found = cursor.prev()
     channel, id = _key.unpack(cursor.key()) if found else (None, None)
     return id if channel == channel_id else None

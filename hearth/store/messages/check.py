@@ -1,4 +1,4 @@
-"""Finds faults in the messages and the journal of the message log."""
+"""Integrity checks for message records and the journal."""
 
 import struct
 from collections.abc import Callable, Iterator
@@ -23,9 +23,9 @@ def check_integrity(
     decode: Callable[[bytes], Message],
     tail_rows: int,
 ) -> Iterator[str]:
-    """Yield a sentence for each damaged message, gap of the journal and lost message.
+    """Report corrupt records, journal gaps and lost messages.
 
-    Only the journal's last `tail_rows` are compared with the messages.
+    Only the last `tail_rows` journal rows are compared with the records.
     """
     with txn.cursor(messages) as cursor:
         for key, value in cursor.iternext():

@@ -41,7 +41,7 @@ async def compact(
     def finish() -> int:
         with rewrite.open_target(stage, old.map_size_bytes) as env:
             rewrite.copy_keys(old.env, env, writer.take_changed())
-            # The few rows outside `named` are written without being tracked.
+            # Changes to the few rows outside `by_name` are not tracked.
             untracked = set(rewrite.table_names(old.env)) - old.by_name().keys()
             rewrite.copy_tables(old.env, env, untracked)
             _require_complete(old.env, env)
@@ -68,7 +68,7 @@ async def compact(
 
 
 def compact_idle(old: LogTables, reserve_bytes: int, before_batch: Callable[[], None]) -> None:
-    """Compact a log that nobody writes to. Afterwards, close it and open it again."""
+    """Compact a log that nobody writes to. Afterward, close it and open it again."""
     try:
         with rewrite.open_target(_prepare(old, reserve_bytes), old.map_size_bytes) as new:
             rewrite.copy_tables(old.env, new, rewrite.table_names(old.env), before_batch)
@@ -91,7 +91,7 @@ def _prepare(old: LogTables, reserve_bytes: int) -> Path:
 
 
 async def _copy(writer: LogWriter, stage: Path, reserve_bytes: int) -> None:
-    """Fill the stage, and return once few changes are missing there."""
+    """Copy the log to the staging directory until it has nearly caught up."""
     old = writer.tables
     arguments = os.getpid(), old.path, stage, old.map_size_bytes, reserve_bytes
     process = await asyncio.create_subprocess_exec(

@@ -39,9 +39,9 @@ def last_row(txn: "lmdb.Transaction[bytes]", journal: Any) -> int:
 
 
 def iter_rows(txn: "lmdb.Transaction[bytes]", journal: Any, after: int) -> Iterator[JournalRow]:
-    """Yield the rows after row `after`. A damaged row is logged, and has no entries.
+    """Yield the rows after `after`.
 
-    Its consumers must go on: they would otherwise stop at this row for ever.
+    A corrupt row is logged and yielded empty, because consumers would otherwise be stuck on it.
     """
     with txn.cursor(journal) as cursor:
         if cursor.set_range(_number.pack(max(after + 1, 0))):
@@ -58,14 +58,14 @@ def iter_rows(txn: "lmdb.Transaction[bytes]", journal: Any, after: int) -> Itera
 def max_created_id(txn: "lmdb.Transaction[bytes]", journal: Any) -> int:
     """Return the greatest ID among the messages created last, or 0 if the journal has none.
 
-    Messages that are written at the same time may be out of order, so more than one is read.
+    Messages that are written concurrently may be out of order, so more than one is read.
     """
     greatest = seen = 0
     with txn.cursor(journal) as cursor:
         for value in cursor.iterprev(keys=False):
             try:
                 entries = decode_journal_row(value)
-            except ValueError:  # Damaged; `hearth admin check` names the row.
+            except ValueError:  # Corrupt; `hearth admin check` names the row.
                 continue
             greatest = max([greatest, *(id for kind, _, id in entries if kind == EntryKind.CREATE)])
             seen += len(entries)
@@ -89,7 +89,7 @@ def trim(txn: "lmdb.Transaction[bytes]", journal: Any, before: int, limit: int) 
 
 
 def decode_journal_row(value: bytes) -> tuple[tuple[int, int, int], ...]:
-    """Return the entries of a journal row. Raises ValueError if it is damaged."""
+    """Return the entries of a journal row. Raises ValueError if it is corrupt."""
     if value[:1] != bytes([_VERSION]):
         raise ValueError(f"its version {value[:1].hex()} is unknown")
     return _decode_row(value[1:])

@@ -12,7 +12,7 @@ MAX_ENTRIES = 4_096
 
 
 class JournalCache:
-    """The last rows of the journal without a gap, and the records of their new messages."""
+    """A contiguous tail of the journal, and the records that it created."""
 
     def __init__(self) -> None:
         self._rows: deque[JournalRow] = deque()
@@ -21,7 +21,7 @@ class JournalCache:
         self._records: dict[bytes, bytes] = {}
 
     def add(self, outcome: BatchOutcome) -> None:
-        """Note the outcome of a batch, which is on disk."""
+        """Record a committed batch."""
         rows, keys, records = self._rows, self._keys, self._records
         done: list[tuple[int, int, int]] = []
         for entry, error in outcome:

@@ -40,7 +40,7 @@ if TYPE_CHECKING:
 
 
 class MarkTables:
-    """The three tables in an open environment. The caller brings the transaction."""
+    """The pin, tally and mark tables. The caller supplies the transaction."""
 
     def __init__(self, env: "lmdb.Environment", txn: "Txn") -> None:
         self._pins = env.open_db(b"pins", txn=txn)
@@ -198,7 +198,7 @@ class MarkTables:
         return txn.get(key, db=self._pins) is not None
 
     def pins(self, txn: "Txn", channel_id: int) -> list[tuple[int, int]]:
-        """Return a channel's pins as (time, message ID), the newest first."""
+        """Return a channel's pins as (time, message ID), newest first."""
         found: list[tuple[int, int]] = []
         prefix = _number.pack(channel_id)
         with txn.cursor(self._pins) as cursor:
@@ -211,7 +211,7 @@ class MarkTables:
         return found
 
     def check_integrity(self, txn: "Txn", messages: Any) -> Iterator[str]:
-        """Yield a sentence for each wrong tally, and for everything that belongs to no message."""
+        """Report incorrect tallies and orphaned rows."""
         orphans: set[bytes] = set()
         for table in (self._pins, self._tallies, self._marks):
             with txn.cursor(table) as cursor:

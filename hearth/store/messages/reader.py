@@ -1,4 +1,4 @@
-"""Reads the message log on LMDB, also in a process beside the one that writes it."""
+"""Read access to the LMDB message log, for the leader and for other workers."""
 
 import asyncio
 import os
@@ -24,32 +24,31 @@ P = ParamSpec("P")
 R = TypeVar("R")
 
 COUNT_BATCH_SIZE = 5_000
-"""Maximum messages that one job of the reader counts."""
 
 MAX_INLINE_ENTRIES, MAX_INLINE_LAG_ROWS = 250, 2_000
-"""So few entries of the last rows of the journal are read on the event loop.
+"""Small reads near the end of the journal run on the event loop.
 
-They are in memory, and a thread would compete with posts for the interpreter.
+The data is in the page cache, and a thread would compete for the GIL.
 """
 
 _pack = message_key.pack
 
 
 class LogReader:
-    """The part of `MessageLog` that reads; the port explains the methods."""
+    """The read methods of `MessageLog`, which documents them."""
 
     def __init__(self, tables: LogTables) -> None:
         self._loop = asyncio.get_running_loop()
         self._open_tables = tables
         self._scan_lock = asyncio.Lock()
-        """Held by a check, which must not lose its file, and by a compaction."""
+        """Keeps a compaction from replacing the file during an integrity check."""
         self._pending: dict[bytes, LogEntry] = {}
         """The newest entry of each message that is not on disk yet."""
         self._readers = ThreadPoolExecutor(1, "log-reader")
 
     @property
     def _tables(self) -> LogTables:
-        """The current tables. Ask on the event loop, and only once for each read."""
+        """The current tables. Access this on the event loop, and only once per read."""
         return self._open_tables
 
     def _switch(self, tables: LogTables) -> None:
@@ -94,8 +93,8 @@ class LogReader:
         before: int | None = None,
         after: int | None = None,
     ) -> list[bytes]:
-        # The newest messages are in memory and are read at once. Older ones may have to come from
-        # a slow disk, so a thread reads them.
+        # The newest page is in memory, so read it inline. Older pages may hit the disk and use a
+        # thread.
         if limit <= 0:
             return []
         tables = self._tables
@@ -111,7 +110,7 @@ class LogReader:
         return await self._loop.run_in_executor(self._readers, read)
 
     async def count_after(self, channel_id: int, after: int, limit: int) -> int:
-        # A thread counts in pieces, so that pages of messages need not wait for a long count.
+        # Count in batches, so that page reads do not queue behind a long count.
         total = 0
         while total < limit:
             batch_size = min(COUNT_BATCH_SIZE, limit - total)
@@ -220,9 +219,9 @@ class LogReader:
 
 
 class ReadOnlyLog(LogReader):
-    """`MessageLog` of a worker that only reads; the owner writes.
+    """A follower's read-only view of the log that the leader writes.
 
-    `found` is called on the event loop with each message that turns out to be damaged.
+    `found` is called on the event loop for each corrupt message.
     """
 
     def __init__(

@@ -1,14 +1,14 @@
-"""Notes what a transaction of the message log changes."""
+"""Records the changes that a log transaction makes."""
 
 from collections.abc import Mapping
 from typing import Any, Self
 
 
 class RecordingTransaction:
-    """A write transaction of LMDB with the same methods. `changes` has what it has written."""
+    """Wraps an LMDB write transaction and collects its writes in `changes`."""
 
     def __init__(self, txn: Any, tables: Mapping[Any, int]) -> None:
-        """`tables` has the numbers of the tables that are noted."""
+        """`tables` maps each table handle to its number in `changes`."""
         self._txn = txn
         self._tables = tables
         self._changes: dict[tuple[int, bytes], bytes | None] = {}
@@ -36,12 +36,11 @@ class RecordingTransaction:
         return _RecordingCursor(self, self._txn.cursor(db), db)
 
     def record(self, db: Any, key: bytes, value: bytes | None) -> None:
-        """Remember a change."""
         self._changes[self._tables[db], key] = value
 
 
 class _RecordingCursor:
-    """A cursor of LMDB that notes its changes."""
+    """Wraps an LMDB cursor and records its writes."""
 
     def __init__(self, recorder: RecordingTransaction, cursor: Any, db: Any) -> None:
         self._recorder = recorder

@@ -40,7 +40,7 @@ def copy_tables(
     names: Iterable[bytes],
     before_batch: Callable[[], None] = lambda: None,
 ) -> None:
-    """Replace whole tables of `target`. Rows that change meanwhile need `copy_keys` afterwards.
+    """Replace whole tables of `target`. Rows that change meanwhile need `copy_keys` afterward.
 
     Each batch has its own read transaction, so that `source` keeps reusing its free pages.
     """
@@ -90,7 +90,7 @@ def open_target(path: Path, map_size_bytes: int) -> lmdb.Environment:
 
 
 def require_space(path: Path, needed_bytes: int) -> None:
-    """Raise `StorageFullError` unless so many bytes are free on the disk of `path`."""
+    """Raise `StorageFullError` unless the file system has `needed_bytes` free."""
     if free_bytes(path) < needed_bytes:
         raise disk_full_error(path, needed_bytes)
 

@@ -1,4 +1,4 @@
-"""The message log as it was at one moment, for backups."""
+"""A point-in-time view of the message log, for backups."""
 
 from typing import Any
 

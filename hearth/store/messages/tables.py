@@ -1,4 +1,4 @@
-"""The tables of the message log, and everything that is read from them."""
+"""The message log's LMDB tables and low-level reads."""
 
 import errno
 import logging
@@ -71,7 +71,7 @@ class LogTables:
         """
         self.path = path
         self.damaged: set[bytes] = set()
-        """Keys of the messages that were found damaged since the start."""
+        """Keys of the messages that were found corrupt since the start."""
         self.on_damaged: Callable[[tuple[int, int]], object] = lambda key: None
         """Called in any thread with the channel and the ID of each of these messages."""
         path.mkdir(mode=0o700, parents=True, exist_ok=True)
@@ -102,7 +102,7 @@ class LogTables:
     def _open_tables(self, *, write: bool) -> None:
         env = self.env
         if not write:
-            # A handle from a transaction that only reads would end with it.
+            # A handle opened in a read-only transaction would become invalid when it ends.
             for name in _TABLE_NAMES:
                 env.open_db(name, create=False)
         with env.begin(write=write) as txn:
@@ -139,13 +139,13 @@ class LogTables:
     # Messages
 
     def get(self, key: bytes) -> bytes | None:
-        """Return the record under `key`; None if there is none, or a damaged one."""
+        """Return the record under `key`; None if there is none, or a corrupt one."""
         with self.env.begin() as txn:
             stored = txn.get(key, db=self.messages)
         return None if stored is None else self.verify_record(key, stored)
 
     def get_many(self, keys: list[bytes]) -> list[bytes]:
-        """Return the records under `keys`, without missing and damaged ones."""
+        """Return the records under `keys`, without missing and corrupt ones."""
         with self.env.begin() as txn, txn.cursor(self.messages) as cursor:
             found = cursor.getmulti(keys)
         try:
@@ -204,7 +204,7 @@ class LogTables:
         return len(keys), message_key.unpack(keys[-1])[1] if keys else after
 
     def verify_record(self, key: bytes, stored: bytes) -> bytes | None:
-        """Return the record that is stored under `key`. Log a damaged one, and return None."""
+        """Return the record that is stored under `key`. Log a corrupt one, and return None."""
         try:
             return verify_checksum(key, stored)
         except CorruptRecordError as error:
@@ -212,7 +212,7 @@ class LogTables:
             return None
 
     def _report_damage(self, key: bytes, error: CorruptRecordError) -> None:
-        """Log a damaged record once."""
+        """Log a corrupt record once."""
         if key not in self.damaged:
             self.damaged.add(key)
             is_message = len(key) == message_key.size
@@ -251,7 +251,7 @@ class LogTables:
             return created or max(self.heads.all(txn).values(), default=0)
 
     def check(self, decode: Callable[[bytes], Message], tail_rows: int) -> list[str]:
-        """Return a sentence for each fault in any table."""
+        """Check all tables, and return a message for each problem."""
         with self.env.begin() as txn:
             with txn.cursor(self.messages) as cursor:
                 for key, stored in cursor.iternext():

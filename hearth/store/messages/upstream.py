@@ -1,4 +1,4 @@
-"""A store that has each transaction of the message log before this disk has it."""
+"""The interface for a remote store that receives each transaction before the local disk."""
 
 from collections.abc import Callable
 from contextlib import AbstractContextManager
@@ -16,26 +16,25 @@ Begin = Callable[[], "AbstractContextManager[lmdb.Transaction[bytes]]"]
 
 
 class Upstream(Protocol):
-    """Keeps the messages elsewhere. The log on this disk is then a copy.
+    """The primary message store, of which the local log is a replica.
 
-    Only the thread of the writer calls these methods, except `join` and `close`.
+    Only the writer thread calls these methods, except `join` and `close`.
     """
 
     is_silent: bool
-    """Whether the last request had no answer. Every thread may look."""
+    """Whether the last request got no response. Readable from any thread."""
 
     confirmed: tuple[int, int]
-    """The number and the time of the last transaction that is stored. Every thread may look."""
+    """The number and time of the last stored transaction. Readable from any thread."""
 
     def join(self, tables: "LogTables") -> None:
-        """Accompany the log with these tables from now on."""
+        """Use these local tables from now on."""
         ...
 
     def begin(self) -> "AbstractContextManager[lmdb.Transaction[bytes]]":
-        """Begin a write transaction. At its end, its changes are stored elsewhere, then here.
+        """Begin a write transaction, which commits upstream first and then locally.
 
-        If they cannot be stored elsewhere, the block raises `StorageUnavailableError` and changes
-        nothing.
+        If the upstream write fails, the block raises `StorageUnavailableError` and changes nothing.
         """
         ...
 
@@ -48,7 +47,7 @@ class Upstream(Protocol):
         ...
 
     def trim(self) -> int:
-        """Delete what no new copy of the log needs; return 0."""
+        """Delete data that no new replica needs. Always returns 0."""
         ...
 
     def close(self) -> None:

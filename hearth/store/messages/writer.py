@@ -1,4 +1,4 @@
-"""The thread that writes the message log, in transactions of many messages."""
+"""The message log's writer thread, which implements group commit."""
 
 import asyncio
 import logging
@@ -40,41 +40,38 @@ QueuedEntry = tuple[bytes, LogEntry]
 """A queued entry with its key."""
 
 NONCE_TTL_MS = 600_000
-"""Time for which a nonce finds its message."""
 
 MAX_BATCH_SIZE = 1_024
-"""Maximum entries of a transaction, so that the next one does not wait long."""
+"""Maximum entries per transaction, so that the next one does not wait long."""
 
 DELETE_BATCH_SIZE = 1_000
 """Maximum records or rows that one transaction of a purge or trim deletes."""
 
 _DISK_CHECK_INTERVAL_S = 1.0
-"""Time between two looks at the free disk space."""
 
 _READER_CHECK_INTERVAL_S = 60.0
-"""Time between two searches for dead readers."""
 
 _FULL_LOG_INTERVAL_S = 60.0
-"""Time between two lines in the log that say that messages have no room."""
+"""Minimum time between log lines about full storage."""
 
 _COMMIT_DELAY_FACTOR, _MAX_COMMIT_DELAY_S = 4, 0.002
-"""Rest after a transaction of several entries: this multiple of its duration, up to this maximum.
+"""The delay after a multi-entry transaction is this multiple of its duration, up to the cap.
 
-The event loop gets the processor meanwhile, and the next transaction has more entries, which costs
-less for each. No rest follows a single entry, or a transaction that ends with a patient one.
+It gives the event loop CPU time, and makes the next batch larger and cheaper per entry. There is no
+delay after a single entry, or after a batch that ends with a low-priority one.
 """
 
 _LINGER_S = 0.025
-"""Time for which a transaction of patient entries stays open, unless an urgent entry comes."""
+"""How long a low-priority transaction stays open, waiting for a normal entry."""
 
 _MAX_UPSTREAM_BYTES = 1 << 20
-"""Size of records above which a transaction is divided, if it is stored elsewhere first."""
+"""With an upstream store, larger transactions are split."""
 
 _PRUNE_AFTER = 64
-"""New nonces after which expired ones are deleted."""
+"""Prune expired nonces after this many new ones."""
 
 _PRUNE_FACTOR = 4
-"""Nonces that are looked at for each new one."""
+"""Nonces to scan per new nonce."""
 
 _pack = message_key.pack
 _number = struct.Struct(">Q")
@@ -116,7 +113,7 @@ class LogWriter:
         self._job: _Job | None = None
         """The job that has ended the collection of a batch."""
         self.skip_delay = threading.Event()
-        """Set this to end the present rest, or to skip the next one."""
+        """Set this to end the current commit delay, or to skip the next one."""
         self._running = True
         self._next_disk_check = self._next_reader_check = self._next_full_log = 0.0
         self._prune_cursor = b""
@@ -124,9 +121,9 @@ class LogWriter:
         self._unpruned = 0
         """Nonces that were added since expired ones were deleted."""
         self.blocking_error: StorageFullError | None = None
-        """Set while less disk space is free than the reserve, or `upstream` stores nothing."""
+        """Set while free disk space is below the reserve, or the upstream store is failing."""
         self.last_full_error: StorageFullError | None = None
-        """The last entry had no room; set until one has."""
+        """Set after a write ran out of space, until a new message succeeds."""
         self._run_housekeeping()
         self._thread = threading.Thread(target=self._write_loop, name="log-writer", daemon=True)
         self._thread.start()
@@ -178,10 +175,7 @@ class LogWriter:
         return self._thread.is_alive()
 
     async def _run_in_batches(self, work: Callable[[], int]) -> int:
-        """Repeat `work` until it finds less than a `DELETE_BATCH_SIZE`.
-
-        Return the sum of its results.
-        """
+        """Repeat `work` until it returns a partial batch, and return the total."""
         total = 0
         while True:
             deleted = await self.run(work)
@@ -216,7 +210,7 @@ class LogWriter:
         events = self._loop.call_soon_threadsafe
         while self._running:
             try:
-                # While the disk is full, nothing is queued: the thread itself must look for space.
+                # Nothing is queued while the disk is full, so poll for free space.
                 item = queue.get(
                     timeout=_DISK_CHECK_INTERVAL_S
                     if self.blocking_error
@@ -257,14 +251,14 @@ class LogWriter:
             self._run_housekeeping()
 
     def _can_linger(self, batch: list[QueuedEntry]) -> bool:
-        """Return whether nobody waits for a batch. With an upstream, its size must be known."""
+        """Return whether a batch may stay open. An upstream store needs its size in advance."""
         is_free = self._job is None and self._upstream is None
         return is_free and all(entry.low_priority for _, entry in batch)
 
     def _linger(self, batch: list[QueuedEntry]) -> Iterator[QueuedEntry]:
-        """Yield further entries up to the first urgent one, and add them to `batch`.
+        """Yield more entries and add them to `batch`, up to the first one of normal priority.
 
-        An urgent entry finds an open transaction then, instead of a flush that it must wait for.
+        That entry then joins an open transaction instead of waiting for an fsync.
         """
         deadline = time.monotonic() + _LINGER_S
         while len(batch) < MAX_BATCH_SIZE and batch[-1][1].low_priority:
@@ -368,10 +362,10 @@ class LogWriter:
         return outcome
 
     def _prune_nonces(self, txn: "lmdb.Transaction[bytes]") -> None:
-        """Delete expired nonces among the next few.
+        """Incrementally delete expired nonces.
 
-        The search goes round the table and looks at several nonces for each new one. The table
-        therefore stays within about a third above the nonces of ten minutes.
+        The scan cycles through the table and checks several nonces per new one, which keeps the
+        table within about a third above its live size.
         """
         now_ms = int(self._wall() * 1000)
         with txn.cursor(self.tables.nonces) as cursor:
@@ -406,10 +400,7 @@ class LogWriter:
         return deleted
 
     def _trim_batch(self, before: int) -> int:
-        """Delete up to `DELETE_BATCH_SIZE` rows of the journal before row `before`.
-
-        Return how many.
-        """
+        """Delete one batch of journal rows below `before`, and return the count."""
         with self._begin() as txn:
             return journal.trim(txn, self.tables.journal, before, DELETE_BATCH_SIZE)
 
@@ -421,7 +412,7 @@ class LogWriter:
         return translate_lmdb_error(error, self.tables.path, self.tables.map_size_bytes)
 
     def _record_full(self, failure: StorageFullError) -> None:
-        """Remember that a message had no room, and log it once a minute at most."""
+        """Record an out-of-space error, and log it at most once a minute."""
         now = time.monotonic()
         if now >= self._next_full_log:
             self._next_full_log = now + _FULL_LOG_INTERVAL_S
@@ -429,7 +420,7 @@ class LogWriter:
         self.last_full_error = failure
 
     def _run_housekeeping(self) -> None:
-        """Look at the free disk space each second, and for dead readers each minute."""
+        """Check free disk space every second, and clear stale readers every minute."""
         now = time.monotonic()
         if now >= self._next_disk_check:
             self._next_disk_check = now + _DISK_CHECK_INTERVAL_S

@@ -1,8 +1,8 @@
-"""Writes large changes of the search index in a process of its own, without delaying posts.
+"""Writes large index changes in a subprocess, so that they do not delay new messages.
 
-SQLite flushes megabytes at once, and the flush of a post would wait behind them. This process
-sends them to the disk in small pieces first. It also uses spare processor time only, which a thread
-of the server cannot do safely. Linux only.
+SQLite flushes megabytes at a time, and a message's fsync would queue behind that. The subprocess
+writes the data back in small chunks first. It also runs at idle CPU priority, which is unsafe for a
+thread in the server. Linux only.
 """
 
 import asyncio
@@ -33,43 +33,42 @@ from hearth.util.priority import cpu_idle_s, set_idle_priority
 logger = logging.getLogger(__name__)
 
 STEP_TIMEOUT_S = 5.0
-"""Time after which a change is taken away from the process. The machine has no spare time then."""
+"""After this, the machine is assumed to have no idle CPU, and the server writes the change."""
 
 INITIAL_BACKOFF_S, MAX_BACKOFF_S = 5.0, 3600.0
-"""Time for which no process is started after one has failed. Each further failure doubles it."""
+"""Bounds of the exponential backoff after a subprocess fails."""
 
 MIN_IDLE_CPU = 0.1
-"""Part of a core that must be idle before a process is started after a failure.
+"""The fraction of a core that must be idle before retrying after a failure.
 
-A failure delays the index and flushes the whole disk, so a full machine must not try again.
+A failure delays indexing and syncs the whole disk, so a saturated machine must not retry.
 """
 
 IDLE_TIMEOUT_S = 30.0
-"""Time without changes after which the process gets no more. It ends after twice this time."""
+"""The server stops using an idle subprocess after this. It exits by itself after twice as long."""
 
 FRAME_DOCUMENTS, FRAME_DELAY_S = 200, 0.002
-"""Documents that go to the process at once, and the pause in which the server does other work."""
+"""Documents per frame, and the pause between frames that lets the server do other work."""
 
 FLUSH_CHUNK_BYTES = 128 << 10
-"""Size of the part of a file that goes to the disk at once."""
 
 WRITE_SLICE_S = 0.0002
-"""Time of writing after which the process leaves the disk to others."""
+"""How long the subprocess writes before it yields the disk."""
 
 MAX_FLUSH_S = 1.5
-"""Time after which the rest of a file is flushed at once. A slow disk must not stop the index."""
+"""After this, the rest is flushed in one go, so that a slow disk cannot stall indexing."""
 
 _MAX_PAUSE_S = 0.1
-"""Maximum pause after a piece. After a stall of the disk, the server would give the process up."""
+"""Caps the pause after a disk stall, which would otherwise trigger the server's timeout."""
 
 _CLEAN_CHUNK_S = 0.00005
-"""A piece that takes less time had nothing to write."""
+"""A chunk that syncs faster than this had no dirty pages."""
 
 _WRITE_AND_WAIT = 7
 """The three flags of sync_file_range(2)."""
 
 _TIMEOUT_SLICES = 5
-"""Parts of `STEP_TIMEOUT_S`. A pause of the whole machine uses up only one of them."""
+"""The timeout is split up, so that a pause of the whole machine consumes only one slice."""
 
 _SIZE_BYTES = 4
 _DONE = b"."
@@ -77,7 +76,7 @@ _decode_frame = msgspec.msgpack.Decoder(list[SearchDocument] | IndexChange).deco
 
 
 class BulkWriter:
-    """The server's side of the process. Nobody else may write while one of its methods runs."""
+    """Controls the subprocess. Nothing else may write to the index during a call."""
 
     def __init__(self, path: Path) -> None:
         self._path = path
@@ -86,9 +85,9 @@ class BulkWriter:
         """Whether the process still works on the files after a commit."""
         self._used_at = self._backoff_until = 0.0
         self._backoff_s = 0.0
-        """Length of the last pause, or 0 if the process has finished a change since."""
+        """The last backoff, or 0 after a success."""
         self._last_cpu_sample = 0.0, 0.0
-        """The time of the last look at the cores, and `cpu_idle_s` then."""
+        """The time and value of the last `cpu_idle_s` sample."""
 
     async def put(self, change: IndexChange) -> bool:
         """Commit a change. If this returns False, the caller must write the change itself."""
@@ -117,7 +116,7 @@ class BulkWriter:
         return self._is_flushing
 
     async def wait_idle(self) -> None:
-        """Wait until others may write. End a process that has had nothing to do for a while."""
+        """Wait until other writers may proceed, and stop the subprocess if it has been idle."""
         if self._is_flushing:
             if await self._wait_for_step():
                 self._backoff_s = 0.0
@@ -133,8 +132,8 @@ class BulkWriter:
             process.kill()
         await process.communicate()
         if self._is_flushing:
-            # The next write reuses SQLite's log, so the main file must be on the disk by then.
-            # Opening that file here would end SQLite's locks on it.
+            # The next write reuses the WAL, so the main file must be durable first. Opening and
+            # closing that file here would release SQLite's locks on it.
             await asyncio.to_thread(sync_filesystem, self._path.parent)
         self._process, self._is_flushing = None, False
 
@@ -177,13 +176,13 @@ class BulkWriter:
         self._last_cpu_sample = time.monotonic(), cpu_idle_s()
 
     def _can_retry(self) -> bool:
-        """Return whether the pause is over, and the cores had spare time since the last look."""
+        """Return whether the backoff has elapsed and there was idle CPU since the last sample."""
         now, idle = time.monotonic(), cpu_idle_s()
         (then, idle_then), self._last_cpu_sample = self._last_cpu_sample, (now, idle)
         return now >= self._backoff_until and idle - idle_then >= MIN_IDLE_CPU * (now - then)
 
 
-# The other process
+# The subprocess
 
 
 def main() -> None:
@@ -205,7 +204,7 @@ def _serve(path: Path, requests: BinaryIO, responses: BinaryIO) -> None:
     connection.set_progress_handler(
         os.sched_yield
     )  # Flushes of posts would wait for the next tick.
-    # Both stay open: closing a file ends all locks of this process on it.
+    # Never close these: closing a file releases all of this process's POSIX locks on it.
     main_file, log_file = os.open(path, os.O_RDWR), os.open(f"{path}-wal", os.O_RDWR)
     while select.select([requests], [], [], 2 * IDLE_TIMEOUT_S)[0]:
         change = _next_change(requests)
@@ -229,7 +228,7 @@ def _next_change(requests: BinaryIO) -> IndexChange:
 
 
 def _checkpoint(connection: SqlConnection, main_file: int, log_file: int) -> None:
-    """Move SQLite's log into the main file. The two flushes are SQLite's own, in its order."""
+    """Checkpoint the WAL, with the same two syncs in the same order as SQLite."""
     _flush_slowly(log_file, main_file)
     connection.execute("PRAGMA synchronous = OFF")
     connection.all("PRAGMA wal_checkpoint(PASSIVE)")

@@ -38,14 +38,13 @@ MAX_CHANNEL_TAGS = 8
 """Up to this many channels are searched by their own tags, more by the tag of their aggregate."""
 
 DOMINANT_SHARE = 0.5
-"""If an aggregate has more than this part of all messages, a search with words leaves out the
-aggregate's tag.
+"""Searches omit the tag of an aggregate that holds at least this share of all messages.
 
-Reading the long list of this tag would cost more than skipping the messages of other aggregates.
+Reading its long posting list would cost more than filtering out the other messages.
 """
 
 NICENESS = 10
-"""Lower priority of the thread that indexes. Beside a busy chat, it gets a tenth of the core."""
+"""The indexing thread gets about a tenth of a core when the server is busy."""
 
 _SEARCH_SQL = """
 WITH hits AS MATERIALIZED (
@@ -61,7 +60,7 @@ SELECT (SELECT count(*) FROM hits), (
   FROM (SELECT * FROM hits ORDER BY {by} LIMIT ? OFFSET ?)
 )
 """
-"""Without the plus sign, SQLite would look each result up once for every channel."""
+"""Without the unary plus, SQLite would look up each result once per channel."""
 
 
 class FtsIndex:
@@ -95,7 +94,6 @@ class FtsIndex:
         return cls(await asyncio.to_thread(connect), path)
 
     async def progress(self) -> IndexProgress:
-        """See the port."""
         return await self._database.read(tables.read_progress)
 
     async def put(
@@ -106,7 +104,6 @@ class FtsIndex:
         *,
         bulk: bool = False,
     ) -> None:
-        """See the port."""
         change = tables.IndexChange(documents, list(deleted_ids), progress)
         if bulk and self._path is not None and sys.platform == "linux":
             from hearth.store.search.bulk import BulkWriter
@@ -124,7 +121,6 @@ class FtsIndex:
             return await self._database.write(write)
 
     async def find(self, query: SearchCriteria) -> SearchHits:
-        """See the port."""
         order = "ASC" if query.ascending and not query.by_relevance else "DESC"
         by = "size, id DESC" if query.by_relevance else f"id {order}"
         size = "length(documents.words)" if query.by_relevance else "0"
@@ -152,9 +148,7 @@ class FtsIndex:
         return await self._database.read(read, consistent=True)
 
     def _share(self, connection: SqlConnection, aggregate_id: int) -> float:
-        """Return an aggregate's share of all documents; count again if their number changed by 10
-        %.
-        """
+        """Return an aggregate's share of all documents, recounting after a 10% change."""
         row = connection.one("SELECT documents FROM state")
         documents = 0 if row is None else row[0]
         counted, share = self._shares.get(aggregate_id, (0, 0.0))
@@ -167,17 +161,14 @@ class FtsIndex:
         return share
 
     async def count(self) -> int:
-        """See the port."""
         row = await self._database.read(lambda c: c.one("SELECT documents FROM state"))
         return 0 if row is None else row[0]
 
     async def channels(self) -> list[int]:
-        """See the port."""
         rows = await self._database.read(lambda c: c.all("SELECT id FROM channels ORDER BY id"))
         return [row[0] for row in rows]
 
     async def channel_message_ids(self, channel_id: int, limit: int) -> list[int]:
-        """See the port."""
 
         def write(connection: SqlConnection) -> list[int]:
             rows = connection.all(
@@ -191,7 +182,6 @@ class FtsIndex:
         return await self._write(write)
 
     async def ids_in_other_channels(self, ids: Sequence[int], channel_id: int) -> set[int]:
-        """See the port."""
         statement = (
             "SELECT id FROM documents"
             " WHERE id IN (SELECT value FROM json_each(?)) AND channel_id <> ?"
@@ -200,7 +190,6 @@ class FtsIndex:
         return {row[0] for row in await self._database.read(lambda c: c.all(statement, parameters))}
 
     async def clear(self) -> None:
-        """See the port."""
         await self._write(tables.recreate)
 
     async def compact(self, reserve_bytes: int) -> None:
@@ -212,7 +201,6 @@ class FtsIndex:
             await compact_sqlite(self._database, reserve_bytes, "found")
 
     async def check(self) -> list[str]:
-        """See the port."""
 
         def read(connection: SqlConnection) -> list[str]:
             faults = [f"search.db: {problem}" for problem in connection.check_integrity()]
@@ -226,7 +214,6 @@ class FtsIndex:
         return await self._database.read(read)
 
     async def close(self) -> None:
-        """See the port."""
         if self._bulk is not None:
             async with self._write_lock:
                 await self._bulk.wait_idle()

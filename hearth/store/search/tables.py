@@ -13,9 +13,9 @@ from hearth.core.messages.search.index import IndexProgress, SearchDocument
 from hearth.store.sql.database import SqlConnection
 
 INDEX_FORMAT = 3
-"""Version of the indexed words and tags. Raise it when `core.text` or `core.search` change them.
+"""Increment this when tokenization or tags change.
 
-At the next start, all messages are indexed again. Meanwhile the old words are searched.
+The next start reindexes all messages. Until that finishes, searches use the old tokens.
 """
 
 _BUILDING, _BUILT, _RENEWING = range(3)
@@ -32,14 +32,15 @@ _SCHEMA = (
     "CREATE VIRTUAL TABLE found USING fts5(tags, words, content='documents', content_rowid='id',"
     " tokenize='ascii', columnsize=0)",
 )
-"""Rows of `documents` lie in the order of their arrival. In the order of their IDs, each step of an
-import would rewrite pages all over the table. Older files have that order, and work all the same.
-The index has the length of the words, so that a search by relevance need not read the table.
+"""`documents` is stored in insertion order.
+
+In ID order, each import batch would rewrite pages all over the table. Older files use ID order and
+still work. The index covers the text length, so that relevance sorting need not read the table.
 """
 
 
 class IndexChange(Struct):
-    """Documents to add or replace, the IDs of those to remove, and the progress afterwards."""
+    """Documents to add or replace, the IDs of those to remove, and the progress afterward."""
 
     documents: Sequence[SearchDocument]
     gone: list[int]
@@ -54,7 +55,7 @@ def read_progress(connection: SqlConnection) -> IndexProgress:
 
 
 def apply(connection: SqlConnection, change: IndexChange) -> None:
-    """Write a change in the open transaction. A repetition changes nothing."""
+    """Apply a change in the open transaction. Idempotent."""
     # Imported messages of two channels can have one ID. FTS5 must get each ID once.
     documents = {document.id: document for document in change.documents}.values()
     deleted, progress = change.gone, change.progress
@@ -65,7 +66,7 @@ def apply(connection: SqlConnection, change: IndexChange) -> None:
         ]
     )
     ids = {document.id for document in documents}.union(deleted)
-    # All rows go into a few statements, because each statement waits for the interpreter.
+    # Use few statements, because each one has to reacquire the GIL.
     ids_json = msgspec.json.encode(sorted(ids)).decode()
     channels = msgspec.json.encode({document.channel_id for document in documents}).decode()
     removed = 0
@@ -121,8 +122,8 @@ def _state(progress: IndexProgress) -> int:
 
 
 def initialize(connection: SqlConnection) -> None:
-    """Create the tables, or note that their words are those of an earlier version."""
-    # After a loss of power, the cursor is as old as the data, so the rest is indexed again.
+    """Create the tables, or schedule reindexing if their format is outdated."""
+    # A power failure rolls back the cursor with the data, so lost changes are replayed.
     connection.execute("PRAGMA synchronous = NORMAL")
     exists = connection.one("SELECT count(*) FROM sqlite_master WHERE name = 'state'")
     if exists is not None and exists[0]:
@@ -148,7 +149,7 @@ def initialize(connection: SqlConnection) -> None:
 
 
 def recreate(connection: SqlConnection) -> None:
-    """Replace all tables by empty ones."""
+    """Drop and recreate all tables."""
     for name in ("found", "documents", "channels", "state"):
         connection.execute(f"DROP TABLE IF EXISTS {name}")
     for statement in _SCHEMA:

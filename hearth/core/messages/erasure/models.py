@@ -10,10 +10,10 @@ DELETED_NAME = "[Deleted]"
 
 @wire_name("Copy")
 class MessageCopy(Struct, frozen=True, gc=False, kw_only=True):
-    """A message that repeats text of the message, thread or user `source_id`.
+    """A message that quotes the message, thread or user `source_id`.
 
-    `source_channel_id` becomes None when the source is erased. `hidden` records that the copy was
-    emptied because that channel is deleted and can still be restored.
+    `source_channel_id` becomes None when the source is erased. `hidden` means that the copy was
+    redacted because that channel is soft-deleted.
     """
 
     channel_id: int

@@ -1,4 +1,4 @@
-"""Finding and redacting copies of deleted things: a part of the `MetadataStore` port."""
+"""Interfaces for redacting copies of deleted content and for compacting data files."""
 
 from collections.abc import Collection
 from typing import Protocol
@@ -22,7 +22,7 @@ class ErasureStore(Protocol):
         ...
 
     async def threads_started_by(self, guild_id: int, user_ids: Collection[int]) -> list[int]:
-        """Return the threads of these users, also archived and deleted ones."""
+        """Return the threads of these users, including archived and deleted ones."""
         ...
 
     async def guilds_with_threads_by(self, user_ids: Collection[int]) -> list[int]:
@@ -30,7 +30,7 @@ class ErasureStore(Protocol):
         ...
 
     async def has_retained_replies(self, thread_id: int, owner_id: int) -> bool:
-        """Return whether an undo can bring back a message of somebody else in a thread."""
+        """Return whether an undo can bring back a message of someone else in a thread."""
         ...
 
     async def retained_titles(self, action_ids: Collection[int]) -> list[RetainedTitle]:
@@ -38,7 +38,7 @@ class ErasureStore(Protocol):
         ...
 
     async def open_dms_with(self, user_id: int) -> list[tuple[int, Channel]]:
-        """Return the people whose list has their DM with this user, each with that DM."""
+        """Return (user ID, channel) for everyone who has their DM with this user open."""
         ...
 
     async def erasure_states(self) -> dict[int, int]:
@@ -59,10 +59,10 @@ class ErasureStore(Protocol):
 
 
 class CompactionResult(Struct, kw_only=True):
-    """The size of the data files before and after a compaction.
+    """Data file sizes before and after a compaction.
 
-    `failures` has a sentence for each file that stays as it was. `copies` are the folders and
-    storage servers that can still hold deleted data.
+    `failures` has a message for each file that was not compacted. `copies` lists the directories
+    and storage servers that may still hold deleted data.
     """
 
     before_bytes: int

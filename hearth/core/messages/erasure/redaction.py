@@ -1,4 +1,4 @@
-"""Which stored records repeat other text, and what they look like once that text is erased."""
+"""Identifies records that quote other content, and redacts them."""
 
 from collections.abc import Container
 from typing import Any
@@ -14,7 +14,7 @@ from hearth.core.moderation.reports.models import Report
 from hearth.core.moderation.undo.models import Effect, FieldChanged, ModeratorAction
 
 _QUOTING_FIELDS = "poll_question_text", "victor_answer_text", "keyword_matched_content"
-"""Embed fields of poll results and automod alerts that hold a person's text."""
+"""Embed fields of poll results and automod alerts that hold a user's text."""
 
 
 def as_copy(message: Message) -> MessageCopy | None:
@@ -51,7 +51,7 @@ def _quotes_name(alert: Message) -> bool:
 
 
 def redact_copy(copy: Message) -> Message:
-    """Return a copy without anything of its source."""
+    """Remove everything that a copy took from its source."""
     if copy.type == MessageType.THREAD_CREATED:
         return replace(copy, content=DELETED_NAME)
     if copy.type in (MessageType.POLL_RESULT, MessageType.AUTO_MODERATION_ACTION):
@@ -105,7 +105,7 @@ def redact_action(action: ModeratorAction) -> ModeratorAction:
 
 
 def redact_report(report: Report, user_id: int, *, purge: bool) -> Report:
-    """Return a report without a person's profile, and with `purge` without their messages."""
+    """Return a report without a user's profile, and with `purge` without their messages."""
     text: dict[str, Any] = {"content": DELETED_NAME, "files": ()} if purge else {}
     context = tuple(
         replace(quote, author_name=DELETED_NAME, **text) if quote.author_id == user_id else quote

@@ -9,7 +9,7 @@ from hearth.core.users.models import User, UserObject, user_json
 from hearth.core.wire_names import wire_name
 
 MAX_GUILD_EMOJIS = 50
-"""Maximum static emojis of a guild, and maximum animated ones."""
+"""Applies separately to static and animated emojis."""
 
 MAX_EMOJI_BYTES = 256 * 1024
 
@@ -38,7 +38,7 @@ class EmojiImage(Struct, frozen=True, gc=False, kw_only=True):
 
 
 class EmojiObject(Struct, gc=False, kw_only=True):
-    """An emoji of a guild. `user` is its creator, for people who manage emojis."""
+    """An emoji of a guild. `user` is its creator, for users who manage emojis."""
 
     id: str
     name: str
@@ -51,7 +51,7 @@ class EmojiObject(Struct, gc=False, kw_only=True):
 
 
 def emoji_object(emoji: Emoji, user: User | None = None) -> EmojiObject:
-    """Return an emoji as it is shown, with its creator `user` if the reader may see them."""
+    """Serialize an emoji, with its creator `user` if the reader may see them."""
     return EmojiObject(
         id=str(emoji.id),
         name=emoji.name,
@@ -69,7 +69,7 @@ EmojiRoles = Annotated[list[Snowflake | None], Meta(max_length=1521)]
 
 
 class EmojiPatch(Struct, kw_only=True):
-    """Body of update_guild_emoji."""
+    """Request body for update_guild_emoji."""
 
     name: EmojiName | UnsetType = UNSET
     roles: EmojiRoles | UnsetType | None = UNSET
@@ -85,7 +85,7 @@ class EmojiPatch(Struct, kw_only=True):
 
 
 class EmojiCreate(Struct, kw_only=True):
-    """Body of create_guild_emoji. `image` is a data URI."""
+    """Request body for create_guild_emoji. `image` is a data URI."""
 
     name: EmojiName
     image: str

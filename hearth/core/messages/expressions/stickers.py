@@ -9,7 +9,7 @@ from hearth.core.users.models import User, UserObject, user_json
 from hearth.core.wire_names import wire_name
 
 MAX_GUILD_STICKERS = 60
-"""Maximum stickers of a guild."""
+"""Maximum stickers per guild."""
 
 MAX_STICKER_BYTES = 512 << 10
 MAX_STICKER_SIDE = 320
@@ -36,7 +36,7 @@ class Sticker(Struct, frozen=True, gc=False, kw_only=True):
 
 
 class StickerItem(Struct, frozen=True, gc=False, array_like=True, kw_only=True):
-    """A sticker as the record of a message stores it. New fields go to the end."""
+    """A sticker as the record of a message stores it. New fields must be appended."""
 
     id: int
     name: str
@@ -44,7 +44,7 @@ class StickerItem(Struct, frozen=True, gc=False, array_like=True, kw_only=True):
 
 
 class StickerObject(Struct, gc=False, kw_only=True):
-    """A sticker of a guild. `user` is its creator, for people who manage stickers."""
+    """A sticker of a guild. `user` is its creator, for users who manage stickers."""
 
     id: str
     name: str
@@ -117,7 +117,7 @@ def sticker_pack_object(
 
 
 def sticker_object(sticker: Sticker, user: User | None = None) -> StickerObject:
-    """Return a sticker as it is shown, with its creator `user` if the reader may see them."""
+    """Serialize a sticker, with its creator `user` if the reader may see them."""
     return StickerObject(
         id=str(sticker.id),
         name=sticker.name,
@@ -142,7 +142,7 @@ StickerDescription = Annotated[str, Meta(max_length=100)]
 
 
 class StickerPatch(Struct, kw_only=True):
-    """Body of update_guild_sticker."""
+    """Request body for update_guild_sticker."""
 
     name: StickerName | UnsetType = UNSET
     tags: StickerTags | UnsetType = UNSET
@@ -161,7 +161,7 @@ class StickerPatch(Struct, kw_only=True):
 
 
 class StickerCreate(Struct, kw_only=True):
-    """Body of create_guild_sticker, beside the `file`."""
+    """Request body for create_guild_sticker, in addition to the `file`."""
 
     name: StickerName
     tags: StickerTags

@@ -7,11 +7,11 @@ from hearth.core.wire_names import wire_name
 
 @wire_name("Asset")
 class Asset(Struct, frozen=True, gc=False, kw_only=True):
-    """The blob of an image at a CDN address. It is deleted together with any of its owners.
+    """Maps a CDN URL to a blob. The row is deleted with any of its owners.
 
-    The address consists of `path`, such as avatars/100, and `hash`. The hash changes with the
-    image and begins with a_ if it is animated. Emojis and stickers have none, because their
-    images never change. `type` is a key of `core.images.MIME`, or the content type of a sound.
+    The URL consists of `path`, such as avatars/100, and `hash`, which changes with the image and
+    starts with a_ if it is animated. Emojis and stickers are immutable and have no hash. `type` is
+    a key of `IMAGE_MIME_TYPES`, or a sound's content type.
     """
 
     path: str

@@ -1,7 +1,7 @@
-"""Files of messages (Discord reference, "Attachment").
+"""Message attachments (Discord reference, "Attachment").
 
-A file has three names on its way. Its bytes are a **blob**, stored under their hash. It is an
-**upload** until a message has it, and then an **attachment**.
+A file's bytes are a blob, stored under their hash. The file is an upload until a message uses it,
+and an attachment from then on.
 """
 
 import hmac
@@ -20,23 +20,23 @@ from hearth.core.serialization import Snowflake
 from hearth.core.wire_names import wire_name
 
 MAX_ATTACHMENTS = 10
-"""Maximum files of a message."""
+"""Maximum files per message."""
 
 IS_SPOILER, IS_ANIMATED = 1 << 3, 1 << 5
 """Flags of an attachment (Discord reference, "Attachment Flags")."""
 
 DIRECT_UPLOAD_PREFIX = "direct."
-"""The beginning of the name of an upload that goes straight to the bucket. Others have no dot."""
+"""Marks uploads that go directly to the bucket. Other upload names contain no dot."""
 
 HOUR_S = 3600
 SIGNED_URL_TTL_S = 25 * HOUR_S
-"""Time for which an address works, from the beginning of the hour in which it was signed."""
+"""Measured from the start of the hour in which the URL was signed."""
 
 
 class Attachment(Struct, frozen=True, gc=False, array_like=True, kw_only=True):
-    """An attachment as the record of its message stores it. New fields go to the end.
+    """An attachment in a message record. New fields must be appended.
 
-    `filename` is the name in addresses, `title` the name as written where it differs.
+    `filename` is the name in URLs, and `title` is the original name if that differs.
     """
 
     id: int
@@ -56,11 +56,11 @@ class Attachment(Struct, frozen=True, gc=False, array_like=True, kw_only=True):
 
 @wire_name("StoredFile")
 class StoredFile(Struct, frozen=True, gc=False, kw_only=True):
-    """The database row of an attachment, by which its address finds the blob.
+    """The row that maps an attachment URL to its blob.
 
-    `message_id` is None until the journal has reached the message. `user_id` is the sender, None
-    for files of early versions. `scheduled_id` is the scheduled message that has the file.
-    With `reader_id`, only this user can renew the address: an interaction has the file.
+    `message_id` is None until the journal consumer has seen the message. `user_id` is the uploader,
+    which early versions did not record. `scheduled_id` is the scheduled message that holds the
+    file. Files in interactions have a `reader_id`, the only user who can refresh the URL.
     """
 
     id: int
@@ -113,10 +113,10 @@ class Upload(MediaInfo, frozen=True, gc=False, kw_only=True):
 
 
 class MediaLimits(Struct, frozen=True, kw_only=True):
-    """Limits on files: bytes of one file, and bytes per user and hour, per user, and per guild.
+    """Size limits, quotas and type restrictions for uploads.
 
-    0 stands for no limit on the last two. `allowed` and `denied` list content types (image/png,
-    image/*) and endings (.exe). If `allowed` is empty, all types are allowed.
+    For `user_bytes` and `guild_bytes`, 0 means unlimited. `allowed` and `denied` list content types
+    (image/png, image/*) and extensions (.exe). An empty `allowed` permits all types.
     """
 
     file_bytes: int = 100 << 20
@@ -145,10 +145,10 @@ class MediaLimits(Struct, frozen=True, kw_only=True):
 
 
 class AttachmentRequest(Struct, kw_only=True):
-    """A file that a message is to have, with its description.
+    """A file to attach, with its description.
 
-    `id` is the n of the form field files[n], or the ID of an attachment that the message has
-    already. It means nothing if `uploaded_filename` names a file that was sent before.
+    `id` is the n in the form field files[n], or the ID of an existing attachment. It is ignored if
+    `uploaded_filename` names an earlier upload.
     """
 
     id: Snowflake | UnsetType = UNSET
@@ -163,7 +163,7 @@ class AttachmentRequest(Struct, kw_only=True):
 
 
 class AttachmentObject(Struct, gc=False, kw_only=True, omit_defaults=True):
-    """An attachment as it is shown. `url` and `proxy_url` expire."""
+    """An attachment. `url` and `proxy_url` expire."""
 
     id: str
     filename: str
@@ -189,7 +189,7 @@ UrlSigner = Callable[[int, int, str], str]
 def attachment_object(
     attachment: Attachment, channel_id: int, origin: str, urls: UrlSigner
 ) -> AttachmentObject:
-    """Return an attachment as it is shown."""
+    """Serialize an attachment."""
     path = urls(channel_id, attachment.id, attachment.filename)
     return AttachmentObject(
         id=str(attachment.id),
@@ -218,8 +218,8 @@ def _flags(attachment: Attachment) -> int:
 def sign_attachment_path(key: bytes, wall_s: int, channel_id: int, id: int, filename: str) -> str:
     """Return `attachments/CHANNEL/ID/NAME?ex&is&hm`.
 
-    The address stays the same for an hour, so that browsers cache the file.
-    It works for another day.
+    The URL is stable for an hour, so that browsers can cache the file, and stays valid for another
+    day.
     """
     since = wall_s - wall_s % HOUR_S
     until = since + SIGNED_URL_TTL_S
@@ -231,10 +231,7 @@ def sign_attachment_path(key: bytes, wall_s: int, channel_id: int, id: int, file
 def has_valid_signature(
     key: bytes, wall_s: float, path: str, ex: str, since: str, signature: str
 ) -> bool:
-    """Return whether an address was signed here and has not expired.
-
-    `sign_attachment_path` wrote `path`.
-    """
+    """Return whether a URL from `sign_attachment_path` is authentic and unexpired."""
     if not re.fullmatch(r"[0-9a-f]{1,12}/[0-9a-f]{1,12}", f"{ex}/{since}"):
         return False
     until, issued = int(ex, 16), int(since, 16)
@@ -259,14 +256,14 @@ class UploadRequest(Struct, kw_only=True):
 
 
 class UploadsCreate(Struct, kw_only=True):
-    """Body of create_attachments."""
+    """Request body for create_attachments."""
 
     files: Annotated[list[UploadRequest], Meta(min_length=1, max_length=MAX_ATTACHMENTS)]
 
 
 @wire_name("UploadPlace")
 class UploadTargetObject(Struct, gc=False, kw_only=True):
-    """The address for the bytes of a file, and the name by which its message refers to it."""
+    """The URL to upload a file to, and the name by which a message refers to it."""
 
     upload_url: str
     upload_filename: str
@@ -275,13 +272,13 @@ class UploadTargetObject(Struct, gc=False, kw_only=True):
 
 @wire_name("UploadPlaces")
 class UploadTargetsObject(Struct, gc=False, kw_only=True):
-    """One place for each file, in the order of the request."""
+    """One upload target per file, in request order."""
 
     attachments: list[UploadTargetObject]
 
 
 class RefreshUrls(Struct, kw_only=True):
-    """Body of refresh_attachment_urls."""
+    """Request body for refresh_attachment_urls."""
 
     attachment_urls: Annotated[
         list[Annotated[str, Meta(max_length=2048)]], Meta(min_length=1, max_length=50)
@@ -289,13 +286,13 @@ class RefreshUrls(Struct, kw_only=True):
 
 
 class RefreshedUrl(Struct, gc=False, kw_only=True):
-    """An old address and its new one, which is null if the caller may not see the file."""
+    """An original URL and its replacement, which is null if the caller cannot see the file."""
 
     original: str
     refreshed: str | None
 
 
 class RefreshedUrls(Struct, gc=False, kw_only=True):
-    """One entry for each address, in the order of the request."""
+    """One entry per URL, in request order."""
 
     refreshed_urls: list[RefreshedUrl]

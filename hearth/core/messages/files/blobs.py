@@ -1,4 +1,4 @@
-"""The port for files: images and attachments, stored under their SHA-256."""
+"""The interface for blob storage."""
 
 from collections.abc import AsyncIterable, AsyncIterator
 from typing import Protocol
@@ -17,7 +17,7 @@ class Blob(Struct, frozen=True, gc=False):
 
 
 class BlobTooLargeError(Exception):
-    """There were more bytes than allowed. Nothing was stored."""
+    """The size limit was exceeded. Nothing was stored."""
 
 
 class BlobNotFoundError(Exception):
@@ -25,24 +25,24 @@ class BlobNotFoundError(Exception):
 
 
 class BlobStore(Protocol):
-    """Files under their hash. The same bytes are stored once, no matter how often they are sent.
+    """Content-addressed file storage. Identical files are stored once.
 
-    References to a file are not counted. A job deletes files that the directory does not refer to
-    and that were not put or touched for some hours. Write the reference within this time.
+    There is no reference counting. A job deletes blobs that have no reference in the metadata store
+    and have not been put or touched for several hours, so write the reference within that time.
     """
 
     async def put(
         self, chunks: AsyncIterable[bytes], max_bytes: int, *, under: bytes | None = None
     ) -> Blob:
-        """Store the bytes of `chunks` durably, without holding all of them in memory.
+        """Stream `chunks` to durable storage. A failed put leaves nothing behind.
 
-        Raises `BlobTooLargeError` after `max_bytes` bytes, `StorageFullError`, and every error of
-        `chunks`. A put that fails leaves nothing. `under` is a key instead of the hash, for caches.
+        Caches pass `under` to use a key other than the hash. Raises `BlobTooLargeError`,
+        `StorageFullError`, or any error from `chunks`.
         """
         ...
 
     async def touch(self, hash: bytes) -> bool:
-        """Restart the time after which a file may be deleted. Return whether the file exists."""
+        """Restart a blob's garbage collection grace period. Return whether it exists."""
         ...
 
     async def size(self, hash: bytes) -> int | None:
@@ -50,10 +50,7 @@ class BlobStore(Protocol):
         ...
 
     def read(self, hash: bytes, start: int = 0, end: int | None = None) -> AsyncIterator[bytes]:
-        """Yield the bytes from `start` to before `end`, or to the last.
-
-        Raises `BlobNotFoundError`.
-        """
+        """Yield a byte range, with `end` exclusive. Raises `BlobNotFoundError`."""
         ...
 
     async def local_path(self, hash: bytes) -> str:
@@ -69,27 +66,27 @@ class BlobStore(Protocol):
         ...
 
     async def trim(self, max_bytes: int) -> int:
-        """Delete the files touched the longest ago until all have at most `max_bytes` bytes.
+        """Evict the least recently touched blobs until the total is within `max_bytes`.
 
-        The file touched last stays. Return the number of bytes that are left.
+        The most recent one is always kept. Return the remaining size.
         """
         ...
 
     async def verify_all(self) -> None:
-        """Compare every file with its hash. `damaged` has the result."""
+        """Compare every file with its hash. `corrupt` has the result."""
         ...
 
     async def verify_batch(self) -> None:
-        """Compare the next files at a limited rate: all within a week, if called each hour."""
+        """Verify the next blobs at a limited rate. Hourly calls cover all of them in a week."""
         ...
 
     def damaged(self) -> list[bytes]:
-        """Return the hashes of the files that were found damaged, or gone from a bucket, in order.
+        """Return the hashes of the files that were found corrupt, or gone from a bucket, in order.
 
-        The next put of the same bytes replaces a damaged file.
+        The next put of the same bytes replaces a corrupt file.
         """
         ...
 
     async def close(self) -> None:
-        """Finish what is running. May be called again."""
+        """Wait for running work. Idempotent."""
         ...

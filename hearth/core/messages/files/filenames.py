@@ -1,6 +1,6 @@
-"""The names of a file: as its sender wrote it, in addresses, and on the disk of who downloads it.
+"""Sanitizes filenames for display, URLs and downloads.
 
-Addresses have ASCII names, as Discord's do. The name as written is kept as the file's title.
+As on Discord, names in URLs are ASCII. The original name is kept as the file's title.
 """
 
 import re
@@ -21,22 +21,22 @@ MAX_EXTENSION_LENGTH = 16
 _SPOILER = "SPOILER_"
 
 _INVISIBLE_CATEGORIES = ("Cc", "Cf", "Cs")
-"""Categories of control and format characters, and of halves of characters."""
+"""Control characters, format characters and surrogates."""
 
 _JOINERS = "\u200c\u200d"
 """Invisible characters that words of some scripts, and some emoji, need."""
 
 _RESERVED = re.compile(r"(con|prn|aux|nul|com[0-9¹²³]|lpt[0-9¹²³])(?=\.|$)", re.IGNORECASE)
-"""Names that Windows reserves for devices, with any ending."""
+"""Device names that Windows reserves, with any extension."""
 
 _FORBIDDEN_CHARACTERS = re.compile(r'[<>:"/\\|?*]')
 """Characters that Windows allows in no file name."""
 
 
 def clean_title(title: str) -> str:
-    """Return a title without control characters and marks of direction.
+    """Remove control characters and bidirectional marks from a title.
 
-    They could hide the true ending of a file: "invoice\\u202efdp.exe" looks like "invoiceexe.pdf".
+    They can disguise the extension: "invoice\\u202efdp.exe" looks like "invoiceexe.pdf".
     """
     visible = (
         c
@@ -52,19 +52,19 @@ def display_filename(name: str) -> str:
 
 
 def url_filename(name: str, *, spoiler: bool = False) -> str:
-    """Return a file's name for addresses: ASCII letters, digits, dots, dashes and underscores.
+    """Reduce a filename to ASCII letters, digits, dots, hyphens and underscores.
 
-    The ending stays. If nothing else is left of the name, the result is called "unknown".
+    The extension is preserved. An empty stem becomes "unknown".
     """
     name = normalize("NFKD", display_filename(name)).rstrip(". ")
     stem, _, extension = name.rpartition(".")
     if not stem.strip(". "):
         stem, extension = name, ""
-    # Replace letters instead of removing them, or one ending could turn into another.
+    # Replace characters rather than dropping them, or one extension could turn into another.
     extension = re.sub(
         r"[^A-Za-z0-9_-]+", "_", "".join(c for c in extension if category(c) != "Mn")
     )
-    # The mark of a spoiler must stay even if nothing else of the name does.
+    # Keep the spoiler prefix even if nothing else survives.
     spoiler = spoiler or stem.startswith(_SPOILER)
     stem = stem.removeprefix(_SPOILER).encode("ascii", "ignore").decode()
     stem = re.sub(r"[^A-Za-z0-9._-]+", "_", stem).strip("._") or "unknown"
@@ -77,13 +77,13 @@ def url_filename(name: str, *, spoiler: bool = False) -> str:
 
 
 def file_title(name: str, filename: str) -> str | None:
-    """Return the name as written if it says more than `filename`, the name in addresses."""
+    """Return the original name if it differs from `filename`, the name in URLs."""
     written = display_filename(name)
     return None if written in ("", filename, filename.removeprefix(_SPOILER)) else written
 
 
 def download_name(filename: str, title: str | None) -> str:
-    """Return the name under which a file is saved: its title, with the ending of the file."""
+    """Return the name to save a file under: its title, with the real extension."""
     name = _FORBIDDEN_CHARACTERS.sub(
         "_", display_filename((title or "").replace("/", "_").replace("\\", "_"))
     )
@@ -104,25 +104,25 @@ def dated_name(subject: str, date: str, extension: str) -> str:
     """Return a file's name such as "Den 2026-01-31.zip". A long subject is cut, never the date."""
     stem = _FORBIDDEN_CHARACTERS.sub("_", clean_title(subject)).lstrip(".- ")
     rest = f" {date}{extension}"
-    # One byte stays free for the mark before a reserved name.
+    # Leave one byte for the underscore that escapes a reserved name.
     stem = truncate_bytes(stem, MAX_DOWNLOAD_BYTES - len(rest) - 1)
     return (stem.rstrip() + rest).lstrip()
 
 
 def content_disposition(disposition: str, filename: str, title: str | None) -> str:
-    """Return the header that names a download (RFC 6266), in ASCII and as written."""
+    """Return a Content-Disposition value (RFC 6266) with the ASCII and the original name."""
     name = download_name(filename, title)
     plain = f'{disposition}; filename="{filename}"'
     return plain if name == filename else f"{plain}; filename*=UTF-8''{quote(name, safe='')}"
 
 
 def _extension(name: str) -> str:
-    """Return the ending with its dot; empty if there is none, or if it is too long for one."""
+    """Return the extension including its dot, or "" if it is missing or too long."""
     stem, dot, extension = name.rpartition(".")
     return f".{extension}" if dot and stem and len(extension) <= MAX_EXTENSION_LENGTH else ""
 
 
 def _truncate_name(name: str, length: int) -> str:
-    """Return a name of at most `length` characters that keeps its ending."""
+    """Truncate a name to `length` characters, preserving its extension."""
     extension = _extension(name)
     return name if len(name) <= length else truncate(name, length - len(extension)) + extension

@@ -1,4 +1,4 @@
-"""The request and the reply of an image conversion."""
+"""The request and the response of an image conversion."""
 
 from typing import Annotated, Literal
 
@@ -17,7 +17,10 @@ class Crop(Struct, frozen=True, kw_only=True):
 
 
 class ImageConversion(Struct, kw_only=True):
-    """Body of convert_image. `image` is a data URI, and `size` the longest side in pixels."""
+    """Request body for convert_image.
+
+    `image` is a data URI, and `size` the longest side in pixels.
+    """
 
     image: str
     size: Annotated[int, Meta(ge=16, le=4096)]

@@ -1,4 +1,4 @@
-"""The port that reads images, sounds, videos and web pages."""
+"""The interface for processing untrusted images, audio, video and web pages."""
 
 from collections.abc import AsyncIterable
 from contextlib import AbstractAsyncContextManager
@@ -13,17 +13,17 @@ from hearth.core.messages.files.media_headers import MediaInfo
 from hearth.core.messages.previews.open_graph import PageMetadata
 
 MAX_PIXELS = 64_000_000
-"""Maximum pixels of an image that is decoded. All frames of an animation may have 8 times more."""
+"""Maximum pixels per image that is decoded. All frames of an animation may have 8 times more."""
 
 MAX_JPEG_PIXELS = 256_000_000
-"""Maximum pixels of a JPEG, which can be decoded at an eighth of its size."""
+"""Maximum pixels per JPEG, which can be decoded at an eighth of its size."""
 
 
 BannerStyle = Literal["shield", "banner1", "banner2", "banner3", "banner4"]
 
 
 class WidgetBanner(Struct, frozen=True, gc=False, kw_only=True):
-    """The texts in the image of a widget: names of guild and server, people online, a button."""
+    """The text on a widget banner: guild name, server name, online count and button label."""
 
     style: BannerStyle
     name: str
@@ -33,9 +33,9 @@ class WidgetBanner(Struct, frozen=True, gc=False, kw_only=True):
 
 
 class InvalidImageError(Exception):
-    """An image that cannot be shown. The text is a sentence that says why.
+    """An image that cannot be processed. The message says why.
 
-    `cause` says the same to clients: "damaged", "too large" or "unsupported".
+    `cause` is the reason for clients: "damaged", "too large" or "unsupported".
     """
 
     def __init__(self, text: str, cause: str = "too large") -> None:
@@ -44,10 +44,10 @@ class InvalidImageError(Exception):
 
 
 class MediaProcessor(Protocol):
-    """Reads files and web pages in other processes, with limits on memory and time.
+    """Parses files and web pages in subprocesses with memory and time limits.
 
-    Files from outside become blobs through `store` or `store_image` only. Both work on the local
-    disk, so an original with its location never reaches a bucket or a backup.
+    Untrusted files become blobs only through `store` or `store_image`. Both work on the local disk,
+    so an original with location data never reaches a bucket or a backup.
     """
 
     @property
@@ -73,11 +73,9 @@ class MediaProcessor(Protocol):
         side: int | None = None,
         lock: AbstractAsyncContextManager[object] | None = None,
     ) -> tuple[Blob, MediaInfo]:
-        """Store an image upright and without metadata.
+        """Store an image upright and without metadata, or raise `InvalidImageError`.
 
-        Raises `InvalidImageError` for other files too.
-
-        With `side`, it becomes a still WebP of at most this size. Decoding holds `lock`.
+        With `side`, it becomes a still WebP of at most that size. `lock` is held while decoding.
         """
         ...
 
@@ -105,10 +103,9 @@ class MediaProcessor(Protocol):
     async def convert(
         self, data: bytes, type: OutputImageType, size: int, *, max_bytes: int, crop: Crop | None
     ) -> bytes:
-        """Return an image or animation, cropped and shrunk to `size` and `max_bytes`.
+        """Crop an image or animation, and shrink it to `size` and `max_bytes`. Stores nothing.
 
-        Nothing is stored. Raises `InvalidImageError`, `StorageFullError`, and `Refused` if too many
-        wait.
+        Raises `InvalidImageError`, `StorageFullError`, or `ApiError` if the queue is full.
         """
         ...
 
@@ -120,7 +117,7 @@ class MediaProcessor(Protocol):
         ...
 
     async def parse_page(self, data: bytes, content_type: str, url: str) -> PageMetadata:
-        """Read the beginning of a web page. The arguments are those of `core.pages.read_page`.
+        """Run `open_graph.parse_page` in a subprocess.
 
         Raises `InvalidImageError` if the page needs too much memory, time or disk space.
         """

@@ -1,4 +1,4 @@
-"""Recognises images by their first bytes, and reads data URIs."""
+"""Recognizes images by their first bytes, and reads data URIs."""
 
 import base64
 import re
@@ -8,7 +8,7 @@ OutputImageType = Literal["png", "jpeg", "gif", "webp"]
 """Formats that Hearth writes."""
 
 InputImageType = OutputImageType | Literal["avif", "heic"]
-"""Formats that Hearth recognises."""
+"""Formats that Hearth recognizes."""
 
 IMAGE_MIME_TYPES: dict[InputImageType, str] = {
     "png": "image/png",
@@ -37,13 +37,13 @@ _DATA_URI = re.compile(r"data:[a-zA-Z0-9.+/-]{0,255};base64,")
 
 
 def sniff_image_type(data: bytes) -> InputImageType | None:
-    """Return the format that `data` begins with, or None if it is no image."""
+    """Detect an image format from its magic bytes, or return None."""
     if data.startswith(b"\x89PNG\r\n\x1a\n"):
         return "png"
     if data.startswith(b"\xff\xd8\xff"):
         return "jpeg"
     if data.startswith((b"GIF87a", b"GIF89a")):
-        # A text can begin with these letters too. The header of a real GIF is not all text.
+        # Plain text can start with these letters too, but a real GIF header is not all printable.
         return None if all(32 <= byte < 127 for byte in data[6:13]) else "gif"
     if data[:4] == b"RIFF" and data[8:12] == b"WEBP":
         return "webp"
@@ -61,7 +61,7 @@ def data_uri_size(text: str) -> int:
 
 
 def parse_data_uri(text: str) -> bytes | None:
-    """Return the content of a base64 data URI, or None if `text` is none."""
+    """Decode a base64 data URI, or return None if it is invalid."""
     match = _DATA_URI.match(text)
     if match is None:
         return None

@@ -12,10 +12,10 @@ from typing import Any, NamedTuple
 from msgspec import Struct
 
 MAX_DURATION_S = 30 * 86_400
-"""Maximum length that is believed."""
+"""Longer durations are treated as invalid."""
 
 HEAD_BYTES = 64
-"""Bytes from the beginning of a file that are enough to recognise its type."""
+"""Bytes from the beginning of a file that are enough to recognize its type."""
 
 MAX_SIDE = 1 << 15
 MAX_ELEMENTS = 10_000
@@ -26,10 +26,9 @@ ReadAt = Callable[[int, int], bytes]
 
 
 class MediaInfo(Struct, frozen=True, gc=False, kw_only=True):
-    """Facts that Hearth reads from the content of a file. Facts that the file lacks are None.
+    """Properties detected from a file's content, or None where they do not apply.
 
-    `placeholder` is the ThumbHash of an image in base64: a blurred preview that stands in while
-    the image loads.
+    `placeholder` is a base64 ThumbHash: a blurred preview to show while the image loads.
     """
 
     content_type: str | None = None
@@ -46,7 +45,7 @@ def media_fields(file: MediaInfo) -> dict[str, Any]:
 
 
 class UnknownMediaError(ValueError):
-    """The file is no sound or video that this module knows."""
+    """The file is not in a supported audio or video format."""
 
 
 _AUDIO_SIGNATURES: tuple[tuple[bytes, int, bytes, str], ...] = (
@@ -88,9 +87,7 @@ def may_be_media(head: bytes) -> bool:
 
 
 def read_headers(read: ReadAt, size: int) -> MediaInfo:
-    """Return what the headers of an MP4 or WebM file say; raise `UnknownMediaError` for other
-    files.
-    """
+    """Parse MP4 or WebM headers. Raises `UnknownMediaError` for other files."""
     begin = read(0, 12)
     try:
         state = (
@@ -110,14 +107,14 @@ def read_headers(read: ReadAt, size: int) -> MediaInfo:
 
 
 def to_duration_ms(seconds: float | None) -> int | None:
-    """Return milliseconds, or None if the value cannot be true."""
+    """Convert to milliseconds, or return None for an implausible value."""
     if seconds is None or not isfinite(seconds) or not 0 < seconds <= MAX_DURATION_S:
         return None
     return max(1, round(seconds * 1000))
 
 
 class _ParseState:
-    """The facts that were read so far. `has_video` is true if there is a video track."""
+    """The properties parsed so far."""
 
     def __init__(self, subtype: str) -> None:
         self.subtype = subtype

@@ -1,4 +1,4 @@
-"""Reads of files and images: a part of the `MetadataStore` port. Their bytes are in `BlobStore`."""
+"""Interfaces for attachment queries and for direct transfers to and from a bucket."""
 
 from collections.abc import AsyncIterator, Iterable
 from typing import Protocol
@@ -15,7 +15,7 @@ class AttachmentStore(Protocol):
         ...
 
     async def filter_referenced_blobs(self, blobs: Iterable[bytes]) -> set[bytes]:
-        """Return those of the blobs that stored data refers to."""
+        """Return those of the given blobs that are still referenced."""
         ...
 
     async def referenced_blobs(self, after: bytes, limit: int) -> list[bytes]:
@@ -27,7 +27,7 @@ class AttachmentStore(Protocol):
         ...
 
     async def files_by_id(self, ids: Iterable[int]) -> list[StoredFile]:
-        """Return the attachments with these IDs, also those of deleted channels."""
+        """Return the attachments with these IDs, including those of deleted channels."""
         ...
 
     async def message_files(self, message_ids: Iterable[int]) -> list[StoredFile]:
@@ -37,7 +37,7 @@ class AttachmentStore(Protocol):
     async def unclaimed_files(self, before: int, limit: int) -> list[StoredFile]:
         """Return up to `limit` attachments below the ID `before` without a known message, by ID.
 
-        Those of scheduled messages are left out.
+        Those of scheduled messages are omitted.
         """
         ...
 
@@ -53,23 +53,23 @@ class AttachmentStore(Protocol):
         ...
 
     async def upload(self, name: str) -> PendingUpload | None:
-        """Return the file of this name that is uploaded before its message."""
+        """Return a pending upload by name."""
         ...
 
     async def expired_uploads(self, before_ms: int, limit: int) -> list[PendingUpload]:
-        """Return up to `limit` uploads that were announced before `before_ms`, the oldest first."""
+        """Return up to `limit` uploads that were announced before `before_ms`, oldest first."""
         ...
 
 
 class DirectTransfer(Protocol):
-    """Signed addresses of a bucket. Methods that wait can raise `StorageUnavailableError`.
+    """Presigned bucket URLs. Async methods can raise `StorageUnavailableError`.
 
-    Clients write only to the names of their uploads, never to a stored file.
+    Clients can write only to their upload keys, never to a stored blob.
     """
 
     @property
     def origin(self) -> str | None:
-        """The S3 server that clients are sent to, or None if they are sent to none."""
+        """The S3 origin that clients connect to, if any."""
         ...
 
     async def accepts_uploads(self) -> bool:
@@ -79,23 +79,23 @@ class DirectTransfer(Protocol):
     async def download_url(
         self, blob: bytes, type: str, disposition: str, valid_s: int
     ) -> str | None:
-        """Return an address of a stored file, or None if the server must send the file itself."""
+        """Return a presigned download URL, or None if the server must serve the file itself."""
         ...
 
     def upload_url(self, name: str, size: int) -> str:
-        """Return the address that takes exactly `size` bytes for the upload `name`."""
+        """Return a presigned URL that accepts exactly `size` bytes."""
         ...
 
     async def size(self, name: str) -> int | None:
-        """Return the bytes that a client has sent for an upload, or None if it has sent nothing."""
+        """Return the size of an uploaded object, or None if it does not exist."""
         ...
 
     def read(self, name: str, size: int) -> AsyncIterator[bytes]:
-        """Yield what a client has sent. Raises `BlobNotFoundError`."""
+        """Stream an uploaded object. Raises `BlobNotFoundError`."""
         ...
 
     async def delete(self, name: str) -> None:
-        """Delete what a client has sent, if there is anything."""
+        """Delete an uploaded object, if it exists."""
         ...
 
     def names(self) -> AsyncIterator[str]:

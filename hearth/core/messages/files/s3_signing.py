@@ -1,7 +1,7 @@
-"""Signs addresses of a bucket, so that a client without the key can make one kind of request.
+"""Presigns S3 URLs with AWS Signature Version 4.
 
-This is Amazon's Signature Version 4 in the query. The driver of buckets can sign too, but neither
-the type and name of a download nor the size of an upload.
+The S3 client library can presign too, but it cannot sign a download's content type and filename, or
+an upload's size.
 """
 
 import hashlib
@@ -16,7 +16,7 @@ _ALGORITHM = "AWS4-HMAC-SHA256"
 
 
 class S3Signer(Struct, frozen=True):
-    """The key for the S3 server at `origin`, which has the form that `url_origin` returns."""
+    """Credentials for the S3 server at `origin`, as normalized by `url_origin`."""
 
     origin: str
     region: str
@@ -32,7 +32,7 @@ class S3Signer(Struct, frozen=True):
         query: Mapping[str, str] | None = None,
         headers: Mapping[str, str] | None = None,
     ) -> str:
-        """Return an address that works from `wall_s` on, and only with these lower-case headers."""
+        """Return a URL that is valid from `wall_s`, and only with these lowercase headers."""
         amz_date = datetime.fromtimestamp(wall_s, UTC).strftime("%Y%m%dT%H%M%SZ")
         scope = (amz_date[:8], self.region, "s3", "aws4_request")
         headers = dict(sorted({**(headers or {}), "host": urlsplit(self.origin).netloc}.items()))
@@ -64,7 +64,7 @@ class S3Signer(Struct, frozen=True):
 
 
 def url_origin(url: str) -> str:
-    """Return scheme, host and port of a URL as browsers write them: without the usual port."""
+    """Return a URL's origin as browsers serialize it, without a default port."""
     parts = urlsplit(url.lower())
     default_port = ":443" if parts.scheme == "https" else ":80"
     return f"{parts.scheme}://{parts.netloc.removesuffix(default_port)}"

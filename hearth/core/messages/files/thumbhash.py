@@ -20,7 +20,7 @@ def thumbhash(width: int, height: int, pixels: bytes) -> bytes:
     yellow_blue: list[float] = []
     red_green: list[float] = []
     for i, opaque in enumerate(alpha):
-        # Transparent pixels take the average colour.
+        # Transparent pixels take the average color.
         red, green, blue = (
             average[channel] * (1 - opaque) + opaque * pixels[4 * i + channel] / 255
             for channel in range(3)

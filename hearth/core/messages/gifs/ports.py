@@ -12,7 +12,7 @@ class GifSearch(Protocol):
     name: str
 
     async def search(self, query: str, page: int) -> GifPage:
-        """Return matching GIFs, or trending ones for an empty query. Raises `Refused`."""
+        """Return matching GIFs, or trending ones for an empty query. Raises `ApiError`."""
         ...
 
 

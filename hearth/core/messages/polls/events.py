@@ -1,4 +1,4 @@
-"""Events of votes in polls (Discord topic, "Gateway events")."""
+"""Gateway events for votes in polls (Discord topic, "Gateway events")."""
 
 from typing import Any
 
@@ -33,4 +33,4 @@ class PollVoteAdd(Event):
 @event("MESSAGE_POLL_VOTE_REMOVE", intent=Intent.GUILD_MESSAGE_POLLS, to="messages")
 @wire_name("PollVoteRemove")
 class PollVoteRemove(PollVoteAdd):
-    """A user took back the vote for an answer."""
+    """A user removed their vote for an answer."""

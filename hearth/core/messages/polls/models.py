@@ -1,7 +1,7 @@
-"""Polls as they are stored, asked for and shown (Discord reference, "Poll resource").
+"""Stored, request and response models for polls (Discord reference, "Poll resource").
 
-The record of a message has the poll. The message log stores each vote as a mark, whose name is `v`
-with the number of the answer.
+The poll is part of its message's record. The log stores each vote as a mark named `v` plus the
+answer ID.
 """
 
 from collections.abc import Iterator, Sequence
@@ -17,14 +17,14 @@ from hearth.core.validation import FormProblem
 from hearth.core.wire_names import wire_name
 
 MAX_ANSWERS = 10
-"""Maximum answers of a poll."""
+"""Maximum answers per poll."""
 
 DEFAULT_DURATION_HOURS, MAX_DURATION_HOURS = 24, 768
-"""Time for which a poll is open."""
+"""How long a poll is open."""
 
 
 class PollAnswer(Struct, frozen=True, gc=False, array_like=True):
-    """One answer. Its ID is its place in the poll, counted from 1."""
+    """A poll answer. Its ID is its position, starting at 1."""
 
     text: str
     emoji_name: str | None = None
@@ -33,14 +33,14 @@ class PollAnswer(Struct, frozen=True, gc=False, array_like=True):
 
     @property
     def emoji(self) -> ReactionEmojiObject | UnsetType:
-        """Return the emoji as it is shown."""
+        """Serialize the emoji."""
         if self.emoji_name is None:
             return UNSET
         return reaction_emoji_object(ReactionEmoji(self.emoji_id, self.emoji_name, self.animated))
 
 
 class Poll(Struct, frozen=True, gc=False, array_like=True, kw_only=True):
-    """A poll as the record of its message stores it. New fields go to the end.
+    """A poll as the record of its message stores it. New fields must be appended.
 
     Once the poll is counted, `counts` has the votes of each answer, and `result_id` is the ID of
     the message that announces them.
@@ -64,7 +64,7 @@ class Poll(Struct, frozen=True, gc=False, array_like=True, kw_only=True):
         return [self.question, *(answer.text for answer in self.answers)]
 
     def is_open(self, wall_ms: int) -> bool:
-        """Return whether people can vote."""
+        """Return whether users can vote."""
         return self.counts is None and wall_ms < self.ends_at_ms
 
 
@@ -82,7 +82,7 @@ def vote_mark(answer_id: int) -> bytes:
     return b"v%d" % answer_id
 
 
-# Replies
+# Responses
 
 
 class PollMediaObject(Struct, gc=False):
@@ -108,7 +108,7 @@ class AnswerCountObject(Struct, gc=False):
 
 
 class PollResultsObject(Struct, gc=False):
-    """The votes of a poll. Answers without votes are left out."""
+    """The votes of a poll. Answers without votes are omitted."""
 
     answer_counts: list[AnswerCountObject]
     is_finalized: bool
@@ -235,13 +235,13 @@ class PollCreate(Struct, kw_only=True):
 
 @wire_name("Vote")
 class PollVoteForm(Struct, kw_only=True):
-    """Body of create_poll_vote: all answers that the caller chooses."""
+    """Request body for create_poll_vote: all answers that the caller chooses."""
 
     answer_ids: Annotated[list[int], Meta(max_length=MAX_ANSWERS)]
 
 
 class VotersQuery(Struct, kw_only=True):
-    """Query of get_answer_voters."""
+    """Query parameters for get_answer_voters."""
 
     after: Snowflake | None = None
     limit: Annotated[int, Meta(ge=1, le=100)] = 25

@@ -1,4 +1,4 @@
-"""Reads of open polls: a part of the `MetadataStore` port."""
+"""Queries for open polls, as part of `MetadataStore`."""
 
 from typing import Protocol
 
@@ -6,10 +6,10 @@ from hearth.core.messages.polls.models import OpenPoll
 
 
 class PollStore(Protocol):
-    """Polls that wait for their end."""
+    """Polls that have not ended yet."""
 
     async def open_polls(self, limit: int) -> list[OpenPoll]:
-        """Return up to `limit` polls without a result message, the one that ends first at first."""
+        """Return up to `limit` polls without a result message, earliest end first."""
         ...
 
     async def channels_with_open_polls(self, guild_id: int) -> list[int]:

@@ -22,7 +22,7 @@ from hearth.core.messages.models import Message, MessageFlag
 from hearth.core.serialization import encode
 
 MAX_COPIES = 20
-"""Maximum external images of one message that are copied. Further ones stay links."""
+"""Maximum external images per message that are copied. Further ones stay links."""
 
 _Image = EmbedMediaObject | EmbedAuthorObject | EmbedFooterObject
 
@@ -47,7 +47,7 @@ def missing_images(message: Message) -> list[str]:
 
 
 def add_image_copies(message: Message, copies: Mapping[str, Attachment]) -> Message:
-    """Return a message with those of the copies that it still lacks."""
+    """Return a message with the copies that it still lacks."""
     added = {url: copies[url] for url in missing_images(message) if url in copies}
     return with_image_copies(message, image_copies(message) | added) if added else message
 

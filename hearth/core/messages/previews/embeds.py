@@ -27,7 +27,7 @@ PREVIEW_TYPES = frozenset({"link", "article", "image", "video", "gifv"})
 """Types of previews: a page with a small or a large image, an image, a video, a silent loop."""
 
 MAX_IMAGE_BYTES, MAX_VIDEO_BYTES = 8 << 20, 16 << 20
-"""Maximum size of a preview's files. Larger ones are left out."""
+"""Maximum size of a preview's files. Larger ones are omitted."""
 
 
 class LinkPreview(Struct, frozen=True, gc=False):
@@ -62,7 +62,7 @@ def missing_previews(message: Message) -> list[str]:
 
 
 def with_previews(message: Message, previews: Sequence[LinkPreview]) -> Message:
-    """Return a message with those previews whose links it still lacks one for."""
+    """Add the previews that a message is still missing."""
     missing = missing_previews(message)
     embeds = [] if message.embeds is None else decode_embeds(message.embeds)
     files = list(message.attachments)

@@ -11,7 +11,7 @@ from unicodedata import category
 from hearth.core.text.markdown import URL_ENDS
 
 MAX_PREVIEW_LINKS = 5
-"""Maximum links of one message that get a preview."""
+"""Maximum links per message that get a preview."""
 
 _TOKEN = re.compile(
     rf"""
@@ -33,7 +33,7 @@ _TRAILING_PUNCTUATION = ".,:;!?\"'"
 """Punctuation that ends the sentence around a link, like all punctuation of other scripts."""
 
 _MARKDOWN_DELIMITERS = "|*_~"
-"""Marks of Markdown, which can stand right behind a link."""
+"""Delimiters that can directly follow a link."""
 
 
 def find_preview_links(content: str) -> list[str]:
@@ -48,7 +48,7 @@ def find_preview_links(content: str) -> list[str]:
 
 
 def bare_links(text: str) -> Iterator[tuple[int, int]]:
-    """Yield the start and the end of each URL in a text without markup."""
+    """Yield the start and the end of each URL in a string without markup."""
     for found in _BARE.finditer(text):
         url = _trim_url(found[0][:2000], "")
         if url.partition("://")[2]:
@@ -56,7 +56,7 @@ def bare_links(text: str) -> Iterator[tuple[int, int]]:
 
 
 def _trim_url(url: str, before: str) -> str:
-    """Return a link without the punctuation and the closing marks behind it."""
+    """Strip trailing punctuation and closing Markdown delimiters from a link."""
     if "||" in before:
         url = url.partition("||")[0]
     while url:

@@ -1,6 +1,6 @@
-"""Reads title, description and image from the head of a web page.
+"""Parses Open Graph, Twitter Card and HTML metadata from a page's head.
 
-Pages are hostile input, so only the process that reads images calls this module.
+Pages are untrusted input, so only the image worker process calls this module.
 """
 
 import codecs
@@ -21,9 +21,9 @@ MAX_TITLE_LENGTH, MAX_DESCRIPTION_LENGTH, MAX_SITE_LENGTH = 256, 350, 100
 
 
 class PageMetadata(Struct, frozen=True, gc=False, kw_only=True):
-    """The facts that a page tells about itself. Texts that it lacks are empty.
+    """A page's metadata. Missing values are empty.
 
-    `picture` is a complete URL. `large` says that the page wants the image to be shown large.
+    `picture` is an absolute URL, and `large` means that the page requests a large image.
     """
 
     title: str = ""
@@ -40,10 +40,7 @@ class PageMetadata(Struct, frozen=True, gc=False, kw_only=True):
 
 
 def parse_page(data: bytes, content_type: str, url: str) -> PageMetadata:
-    """Return what a page tells about itself. `data` can end anywhere.
-
-    `content_type` is the header of this name, and `url` the address of the page.
-    """
+    """Parse the metadata of a page, which may be truncated at any byte."""
     head = _HeadParser()
     head.feed(re.split(r"<body[\s>]", _decode_html(_decompress(data), content_type), maxsplit=1)[0])
     tags = head.tags
@@ -108,7 +105,7 @@ class _HeadParser(HTMLParser):
 
 
 def _decompress(data: bytes) -> bytes:
-    """Unpack a page that a server sent compressed although nobody asked for it."""
+    """Decompress a page that the server gzipped without being asked to."""
     if not data.startswith(b"\x1f\x8b"):
         return data
     try:
@@ -133,7 +130,7 @@ _ENCODING_SUPERSETS = {
     "gb2312": "gb18030",
     "gbk": "gb18030",
 }
-"""Encodings that browsers read as a larger one (WHATWG Encoding Standard, section 4.2)."""
+"""Encodings that browsers treat as a superset (WHATWG Encoding Standard, section 4.2)."""
 
 
 def _decode_html(data: bytes, content_type: str) -> str:
@@ -156,7 +153,7 @@ def _decode_html(data: bytes, content_type: str) -> str:
 
 
 def _single_line(text: str, max_length: int) -> str:
-    """Return a text as one line without control characters, shortened to `max_length`
+    """Return a string as one line without control characters, shortened to `max_length`
     characters.
     """
     text = "".join(char for char in " ".join(text.split()) if char >= " " and char != "\x7f")

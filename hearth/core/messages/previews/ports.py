@@ -1,4 +1,4 @@
-"""The port that reads pages and images of other servers, for link previews."""
+"""The interface for fetching external pages and images."""
 
 from collections.abc import AsyncIterator, Callable
 from contextlib import AbstractAsyncContextManager
@@ -8,11 +8,11 @@ from msgspec import Struct
 
 
 class FetchError(Exception):
-    """The address gives no answer that can be used. The text says why."""
+    """The URL returned no usable response."""
 
 
 class FetchConnectionError(FetchError):
-    """The request got no answer at all. The reason can be the network of this machine."""
+    """There was no response at all, possibly because of this machine's network."""
 
 
 class FetchStatusError(FetchError):
@@ -24,9 +24,9 @@ class FetchStatusError(FetchError):
 
 
 class WebResponse(Struct, gc=False, kw_only=True):
-    """The answer of another server. `url` is the address after all redirects.
+    """An HTTP response. `url` is the final URL after redirects.
 
-    `chunks` is the content as the server sends it. It ends early if the server is too slow.
+    `chunks` is the raw body, which ends early if the server is too slow.
     """
 
     url: str
@@ -37,10 +37,10 @@ class WebResponse(Struct, gc=False, kw_only=True):
 
 
 class WebFetcher(Protocol):
-    """Sends requests to addresses that people chose, and never to internal hosts."""
+    """Fetches user-supplied URLs, and never connects to internal hosts."""
 
     def get(
         self, url: str, timeout_s: float | None = None
     ) -> AbstractAsyncContextManager[WebResponse]:
-        """Request an address. Raises `FetchError`."""
+        """Fetch a URL. Raises `FetchError`."""
         ...

@@ -1,4 +1,4 @@
-"""Events of saved messages and reminders (discord-userdoccers, "Gateway events")."""
+"""Gateway events for saved messages and reminders (discord-userdoccers, "Gateway events")."""
 
 from typing import Any
 
@@ -40,4 +40,4 @@ class MessageReminderDue(SavedMessageCreate):
     """The time of a reminder has come."""
 
     notice: Notification
-    """The notification for the person's devices."""
+    """The push notification."""

@@ -1,4 +1,4 @@
-"""Messages that people saved for later, and the reminders for them."""
+"""Messages that users saved for later, and the reminders for them."""
 
 from collections.abc import Iterable
 
@@ -10,17 +10,16 @@ from hearth.core.validation import FormProblem
 from hearth.core.wire_names import wire_name
 
 MAX_SAVED_MESSAGES = 200
-"""Maximum saved messages per person."""
+"""Maximum saved messages per user."""
 
 MAX_SUMMARY_LENGTH = 100
-"""Maximum characters of a message in its summary."""
 
 
 @wire_name("SavedMessage")
 class SavedMessage(Struct, frozen=True, gc=False, kw_only=True):
-    """A message that a person saved. `due_at_ms` is the time of the reminder, if there is one.
+    """A message that a user saved. `due_at_ms` is the time of the reminder, if there is one.
 
-    `told` says that the person was reminded, and `pushed` that no device waits for the reminder.
+    `told` says that the user was reminded, and `pushed` that no device waits for the reminder.
     """
 
     user_id: int
@@ -33,7 +32,7 @@ class SavedMessage(Struct, frozen=True, gc=False, kw_only=True):
 
 
 class SaveData(Struct, gc=False, kw_only=True):
-    """The facts of a saved message. The summaries are empty if the person cannot read it."""
+    """Metadata of a saved message. The summaries are empty if the user cannot read it."""
 
     channel_id: str
     message_id: str
@@ -47,14 +46,14 @@ class SaveData(Struct, gc=False, kw_only=True):
 
 
 class SavedMessageObject(Struct, gc=False, kw_only=True):
-    """A saved message. `message` is null if it was deleted, or if the person lost access."""
+    """A saved message. `message` is null if it was deleted, or if the user lost access."""
 
     message: MessageObject | None
     save_data: SaveData
 
 
 class SavePut(Form, kw_only=True):
-    """Body of save_message: `due_at` sets a reminder, and null removes it."""
+    """Request body for save_message: `due_at` sets a reminder, and null removes it."""
 
     due_at: str | UnsetType | None = UNSET
 
@@ -82,9 +81,7 @@ class SavedMessageSummary(Struct):
 def saved_message_object(
     saved: SavedMessage, aggregate_id: int, summary: SavedMessageSummary | None
 ) -> SavedMessageObject:
-    """Return a saved message in JSON. `aggregate_id` is the key of its channel's aggregate; 0 if it
-    is gone.
-    """
+    """Serialize a saved message. `aggregate_id` is 0 if its channel no longer exists."""
     due = saved.due_at_ms
     data = SaveData(
         channel_id=str(saved.channel_id),

@@ -1,4 +1,4 @@
-"""Reads of saved messages: a part of the `MetadataStore` port."""
+"""Queries for saved messages, as part of `MetadataStore`."""
 
 from typing import Protocol
 
@@ -6,16 +6,16 @@ from hearth.core.messages.saved.models import SavedMessage
 
 
 class SavedMessageStore(Protocol):
-    """Messages that people saved, and their reminders."""
+    """Messages that users saved, and their reminders."""
 
     async def saved_messages(self, user_id: int) -> list[SavedMessage]:
-        """Return a person's saved messages, the last saved first."""
+        """Return a user's saved messages, the last saved first."""
         ...
 
     async def due_reminders(self, wall_ms: int, limit: int) -> list[SavedMessage]:
-        """Return up to `limit` reminders up to this time that nobody was told of, by time."""
+        """Return up to `limit` due reminders that have not fired yet, earliest first."""
         ...
 
     async def unpushed_reminders(self) -> set[int]:
-        """Return the people with reminders that have not reached their devices yet."""
+        """Return the users with reminders that have not reached their devices yet."""
         ...

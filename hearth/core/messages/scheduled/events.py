@@ -1,4 +1,4 @@
-"""Events of messages that are sent later."""
+"""Gateway events for messages that are sent later."""
 
 from typing import Any
 
@@ -12,7 +12,7 @@ from hearth.core.wire_names import wire_name
 @event("SCHEDULED_MESSAGE_UPDATE", intent=USERS_ONLY_INTENT, to="user")
 @wire_name("ScheduledMessageUpdate")
 class ScheduledMessageUpdate(UserEvent):
-    """The user scheduled or changed a message, or the server sends it a little later."""
+    """A message was scheduled or edited, or the server postponed it."""
 
     message: ScheduledMessageObject
 
@@ -26,7 +26,7 @@ class ScheduledMessageRefused(ScheduledMessageUpdate):
     """The server could not send a message. It waits until its author changes it."""
 
     notice: Notification
-    """The notification for the person's devices."""
+    """The push notification."""
 
 
 @event("SCHEDULED_MESSAGE_DELETE", intent=USERS_ONLY_INTENT, to="user")

@@ -13,21 +13,20 @@ from hearth.core.validation import FormProblem
 from hearth.core.wire_names import wire_name
 
 MAX_SCHEDULED_MESSAGES = 100
-"""Maximum waiting messages per person."""
+"""Maximum waiting messages per user."""
 
 NONCES_SETTING = 17
-"""The kind of `UserSetting` with a person's recent nonces of scheduled messages."""
+"""The kind of `UserSetting` with a user's recent nonces of scheduled messages."""
 
 Text = Annotated[str, Meta(max_length=2000)]
 
 
 @wire_name("ScheduledMessage")
 class ScheduledMessage(Struct, frozen=True, gc=False, kw_only=True):
-    """A message that waits for its time. With an error, it waits for its author instead.
+    """A scheduled message. If it has an error, it is on hold until its author edits it.
 
-    `reply_to` is the message that it answers, and `ping` mentions the author of that message.
-    `tried_at_ms` is the time at which sending began. `files` are stored already. `pushed` tells
-    whether the author's devices know of the error, or need not.
+    `ping` mentions the author of `reply_to`. `tried_at_ms` is when sending began. `files` are
+    already stored. `pushed` is False while a failure notification is pending.
     """
 
     id: int
@@ -75,7 +74,7 @@ class ScheduledMessageObject(Struct, gc=False, kw_only=True):
 
 
 class ScheduleCreate(Form, kw_only=True):
-    """Body of schedule_message. A time in the past sends the message at once.
+    """Request body for schedule_message. A time in the past sends the message at once.
 
     `attachments` name files that were uploaded before, with `uploaded_filename`. With
     `enforce_nonce`, a repeated request within ten minutes schedules nothing more.
@@ -99,7 +98,7 @@ class ScheduleCreate(Form, kw_only=True):
 
 
 class ScheduleEdit(Form, kw_only=True):
-    """Body of update_scheduled_message. Fields that are left out do not change."""
+    """Request body for update_scheduled_message. Omitted fields are unchanged."""
 
     scheduled_at: str | UnsetType = UNSET
     content: Text | UnsetType = UNSET
@@ -121,7 +120,7 @@ def _time_problems(time: str | UnsetType) -> Iterable[FormProblem]:
 def scheduled_message_object(
     message: ScheduledMessage, files: tuple[AttachmentObject, ...]
 ) -> ScheduledMessageObject:
-    """Return a scheduled message in JSON, with its files as `World.files` shows them."""
+    """Serialize a scheduled message with its already serialized attachments."""
     code = message.error_code
     return ScheduledMessageObject(
         id=str(message.id),

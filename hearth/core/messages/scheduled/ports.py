@@ -1,4 +1,4 @@
-"""Reads of scheduled messages: a part of the `MetadataStore` port."""
+"""Queries for scheduled messages, as part of `MetadataStore`."""
 
 from typing import Protocol
 
@@ -9,7 +9,7 @@ class ScheduledMessageStore(Protocol):
     """Messages that the server sends later."""
 
     async def scheduled_messages(self, user_id: int) -> list[ScheduledMessage]:
-        """Return a person's scheduled messages by time."""
+        """Return a user's scheduled messages by time."""
         ...
 
     async def due_messages(self, wall_ms: int, limit: int) -> list[ScheduledMessage]:
@@ -17,9 +17,9 @@ class ScheduledMessageStore(Protocol):
         ...
 
     async def unpushed_send_failures(self) -> set[int]:
-        """Return the people whose devices do not know yet that a message was refused."""
+        """Return the users with undelivered failure notifications."""
         ...
 
     async def scheduled_logins(self, user_id: int) -> list[ScheduledLogin]:
-        """Return the sessions that wrote a person's scheduled messages, where they are known."""
+        """Return the sessions that wrote a user's scheduled messages, where they are known."""
         ...

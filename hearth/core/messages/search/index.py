@@ -1,8 +1,8 @@
-"""Search of messages: what the index keeps of a message, what a query looks for, and the port.
+"""The search index interface, and the conversion of messages and queries for it.
 
-The index keeps a message as words and tags. A tag is a letter for its kind with an ID or a hash,
-such as `a100` for the author 100. A query becomes phrases that must occur, groups of tags of which
-one must be there, and tags that must be absent.
+A document consists of words and tags. A tag is a type letter plus an ID or a hash, such as `a100`
+for author 100. A query becomes required phrases, tag groups that each need one match, and excluded
+tags.
 """
 
 import hashlib
@@ -34,10 +34,10 @@ MAX_RESULTS = 10_000
 """Maximum results that are counted, as `offset` and `limit` reach no further."""
 
 MAX_PHRASES = 32
-"""Maximum phrases of a query; more are ignored."""
+"""Maximum phrases per query; more are ignored."""
 
 MIN_PREFIX_LENGTH = 3
-"""Minimum letters for the last word of a query to match the beginning of longer words."""
+"""Minimum length for the last word of a query to match as a prefix."""
 
 _LINK = re.compile(rf"https?://([^{URL_ENDS}/?#>\"')\]]+)", re.IGNORECASE)
 _HIDDEN_ID = re.compile(r"[@!&#:]([0-9]{1,20})>")
@@ -50,7 +50,7 @@ _FILE_KINDS = {"image": "image", "video": "video", "audio": "sound"}
 
 
 class Phrase(Struct, frozen=True, forbid_unknown_fields=True):
-    """Words that stand side by side. With `prefix`, the last one may be longer."""
+    """Adjacent words. With `prefix`, the last one matches as a prefix."""
 
     words: tuple[str, ...]
     prefix: bool = False
@@ -141,7 +141,7 @@ class SearchIndex(Protocol):
         ...
 
     async def ids_in_other_channels(self, ids: Sequence[int], channel_id: int) -> set[int]:
-        """Return those of these message IDs whose documents belong to other channels."""
+        """Return the message IDs whose documents belong to other channels."""
         ...
 
     async def clear(self) -> None:
@@ -149,7 +149,7 @@ class SearchIndex(Protocol):
         ...
 
     async def check(self) -> list[str]:
-        """Return a sentence for each fault in the stored data."""
+        """Return a message for each fault in the stored data."""
         ...
 
     async def close(self) -> None:

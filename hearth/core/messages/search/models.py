@@ -1,4 +1,4 @@
-"""Search of messages (Discord reference, "Message resource", "Search guild messages")."""
+"""Message search models (Discord reference, "Search guild messages")."""
 
 from collections.abc import Iterable
 from typing import Annotated, Literal
@@ -22,10 +22,10 @@ EmbedType = Literal["image", "video", "gif", "sound", "article"]
 
 
 class ChannelSearchQuery(Form, kw_only=True):
-    """Query of a search. A message must fit all fields, and one value of each list.
+    """Search parameters. A message must match every field, and one value in each list.
 
-    `slop` has no effect: on Discord it limits the distance between words, here all words of
-    `content` may stand anywhere in the message.
+    `slop` is ignored. On Discord it limits the distance between words; here they can appear
+    anywhere in the message.
     """
 
     content: Annotated[str, Meta(max_length=1024)] | None = None
@@ -60,7 +60,7 @@ class ChannelSearchQuery(Form, kw_only=True):
 
 
 class GuildSearchQuery(ChannelSearchQuery, kw_only=True):
-    """Query of a search in a guild: in all channels that the caller may read, or in some."""
+    """Search parameters for a guild, optionally restricted to some channels."""
 
     channel_id: Annotated[list[Snowflake], Meta(max_length=500)] | None = None
     include_nsfw: bool = False

@@ -13,7 +13,7 @@ from hearth.core.users.models import LoginObject
 from hearth.core.wire_names import wire_name
 
 Ticket = Annotated[str, Meta(max_length=4096)]
-"""A sealed text that an earlier reply gave to the client."""
+"""An encrypted ticket from an earlier response."""
 
 CredentialJson = Annotated[str, Meta(max_length=32_768)]
 """The `PublicKeyCredential` that a browser returned, as a string of JSON."""
@@ -38,7 +38,7 @@ class Passkey(Struct, frozen=True, gc=False, kw_only=True):
 
 @wire_name("UsedChallenge")
 class UsedChallenge(Struct, frozen=True, gc=False, kw_only=True):
-    """A challenge that a passkey has answered. It is kept until its ticket expires."""
+    """A used passkey challenge, kept until its ticket expires to prevent replay."""
 
     user_id: int
     challenge: bytes
@@ -47,7 +47,7 @@ class UsedChallenge(Struct, frozen=True, gc=False, kw_only=True):
 
 @wire_name("Identity")
 class SsoIdentity(Struct, frozen=True, gc=False, kw_only=True):
-    """A person's account at a provider of OpenID Connect. `issuer` has no slash at its end."""
+    """A user's account at an OpenID Connect provider. `issuer` has no trailing slash."""
 
     id: int
     user_id: int
@@ -56,7 +56,7 @@ class SsoIdentity(Struct, frozen=True, gc=False, kw_only=True):
 
 
 def base64url(data: bytes) -> str:
-    """Return bytes as WebAuthn and OAuth write them."""
+    """Encode bytes as unpadded base64url."""
     return urlsafe_b64encode(data).rstrip(b"=").decode()
 
 
@@ -72,20 +72,23 @@ class ChallengeObject(Struct, gc=False, kw_only=True):
 
 @wire_name("PasskeyAnswer")
 class PasskeyAssertionForm(Struct, kw_only=True):
-    """The answer of a passkey, with the ticket of its challenge."""
+    """A passkey assertion, with the ticket of its challenge."""
 
     ticket: Ticket
     credential: CredentialJson
 
 
 class PasskeyLogin(PasskeyAssertionForm, kw_only=True):
-    """Body of login_with_passkey. `undelete` enables an account that its owner disabled."""
+    """Request body for login_with_passkey.
+
+    `undelete` enables an account that its owner disabled.
+    """
 
     undelete: bool = False
 
 
 class PasskeyUse(Struct, kw_only=True):
-    """An answer on its way to the aggregate of the passkey's user."""
+    """An assertion to verify under the user's lock."""
 
     credential_id: bytes
     challenge: bytes
@@ -93,7 +96,9 @@ class PasskeyUse(Struct, kw_only=True):
 
 
 class PasskeyCreate(Struct, kw_only=True):
-    """Body of create_passkey: `password` in the first call, the other fields in the second."""
+    """Request body for create_passkey: `password` in the first call, the other fields in the
+    second.
+    """
 
     password: CurrentPassword | UnsetType | None = UNSET
     name: PasskeyName | UnsetType = UNSET
@@ -112,7 +117,7 @@ class PasskeyCreated(Struct, gc=False, kw_only=True):
 
 
 class PasskeyPatch(Struct, kw_only=True):
-    """Body of update_passkey."""
+    """Request body for update_passkey."""
 
     name: PasskeyName
 
@@ -122,7 +127,7 @@ WEBAUTHN = 1
 
 
 class PasskeyObject(Struct, gc=False, kw_only=True):
-    """A passkey as its owner sees it. It is not `usable` if the server has left its `domain`."""
+    """A passkey. It is not `usable` if the server has moved away from its `domain`."""
 
     id: str
     type: int = WEBAUTHN
@@ -151,13 +156,13 @@ def passkey_object(passkey: Passkey, domain: str | None) -> PasskeyObject:
 
 
 class SsoStart(Struct, kw_only=True):
-    """Body of start_sso_login: the ID of a provider."""
+    """Request body for start_sso_login: the ID of a provider."""
 
     provider: ProviderId
 
 
 class MySsoStart(SsoStart, kw_only=True):
-    """Body of start_my_sso. To `link` an account, the caller gives the password."""
+    """Request body for start_my_sso. To `link` an account, the caller gives the password."""
 
     purpose: Literal["link", "proof"]
     password: CurrentPassword | UnsetType | None = UNSET
@@ -173,7 +178,7 @@ class SsoStarted(Struct, gc=False, kw_only=True):
 
 @wire_name("SsoAnswer")
 class SsoCallbackForm(Struct, kw_only=True):
-    """The kept ticket, the provider in the path of `redirect_uri`, and the query of that page."""
+    """The flow's ticket, plus the provider and query parameters from the callback URL."""
 
     ticket: Ticket
     provider: ProviderId
@@ -183,14 +188,14 @@ class SsoCallbackForm(Struct, kw_only=True):
 
 
 class SsoLogin(SsoCallbackForm, kw_only=True):
-    """Body of login_with_sso. `undelete` enables an account that its owner disabled."""
+    """Request body for login_with_sso. `undelete` enables an account that its owner disabled."""
 
     undelete: bool = False
 
 
 @wire_name("NewcomerObject")
 class SsoSignupObject(Struct, gc=False, kw_only=True):
-    """A person whom the provider knows and this server does not. The names are suggestions.
+    """A user whom the provider knows and this server does not. The names are suggestions.
 
     `mode` says whether they can create an account: `open`, with an `invite`, or `closed`.
     """
@@ -202,14 +207,14 @@ class SsoSignupObject(Struct, gc=False, kw_only=True):
 
 
 class SsoLoginObject(Struct, gc=False, kw_only=True):
-    """The reply of an ordinary `login`, or a `newcomer` if no account is linked."""
+    """A regular `login` response, or signup data in `newcomer` if no account is linked."""
 
     login: LoginObject | UnsetType = UNSET
     newcomer: SsoSignupObject | UnsetType = UNSET
 
 
 class SsoRegister(Struct, kw_only=True):
-    """Body of register_with_sso: the ticket of a newcomer. `invite` is accepted at once."""
+    """Request body for register_with_sso. `invite` is accepted immediately."""
 
     ticket: Ticket
     username: Annotated[str, Meta(extra_json_schema={"minLength": 2, "maxLength": 32})]
@@ -227,7 +232,7 @@ class IdentityObject(Struct, gc=False, kw_only=True):
     created_at: str
 
 
-# All ways together
+# Common to all login methods
 
 
 class OperatorResetObject(Struct, gc=False):
@@ -239,7 +244,7 @@ class OperatorResetObject(Struct, gc=False):
 
 @wire_name("WaysInObject")
 class LoginMethodsObject(Struct, gc=False, kw_only=True):
-    """The ways in which a person can log in. `operator_resets` is absent if there are none."""
+    """A user's login methods. `operator_resets` is absent if there are none."""
 
     password: bool
     passkeys: list[PasskeyObject]
@@ -248,7 +253,7 @@ class LoginMethodsObject(Struct, gc=False, kw_only=True):
 
 
 class ProofObject(Struct, gc=False, kw_only=True):
-    """A text that this session can send in place of the current password, for some seconds."""
+    """A short-lived proof that this session can send instead of the current password."""
 
     proof: str
     expires_in: int
@@ -256,7 +261,7 @@ class ProofObject(Struct, gc=False, kw_only=True):
 
 @wire_name("TotpQrAsked")
 class TotpQrForm(Struct, kw_only=True):
-    """Body of draw_totp_secret: a secret in Base32 that the client created."""
+    """Request body for draw_totp_secret: a secret in Base32 that the client created."""
 
     secret: Annotated[str, Meta(max_length=128)]
 

@@ -21,7 +21,7 @@ Password = Annotated[str, Meta(min_length=PASSWORD_LENGTH[0], max_length=PASSWOR
 """A new password."""
 
 CurrentPassword = Annotated[str, Meta(min_length=1, max_length=1024)]
-"""The current password, as somebody types it to prove their identity, or a proof in its place."""
+"""The current password, or a passkey or SSO proof."""
 
 
 def normalize_password(text: str) -> str:
@@ -51,12 +51,12 @@ Pronouns = Annotated[str, Meta(max_length=40)]
 Color = Annotated[int, Meta(ge=0, le=0xFFFFFF)]
 
 ACTIVE, DISABLED, SUSPENDED, DELETED = range(4)
-"""The values of `Account.disabled`: no, by the owner, by the operator, and deleted."""
+"""Values of `Account.disabled`. Users disable their own account; the operator suspends one."""
 
 
 @wire_name("Account")
 class Account(Struct, frozen=True, gc=False, kw_only=True):
-    """Data of a person or bot that others do not see. Accounts without a row have the defaults."""
+    """Data of a user or bot that others do not see. Accounts without a row have the defaults."""
 
     user_id: int
     operator: bool = False
@@ -96,7 +96,7 @@ class RecoveryCode(Struct, frozen=True, gc=False, kw_only=True):
 
 @wire_name("OneTimeLink")
 class OneTimeLink(Struct, frozen=True, gc=False, kw_only=True):
-    """A link that works once: "claim" creates the owner's account, "reset" sets a password."""
+    """A single-use link: "claim" creates an operator account, and "reset" sets a password."""
 
     hash: bytes
     kind: str
@@ -109,9 +109,11 @@ class OneTimeLink(Struct, frozen=True, gc=False, kw_only=True):
 
 @wire_name("Register")
 class RegisterForm(Struct, kw_only=True):
-    """Body of register. `claim` is the code of a claim link; `invite` is accepted at once.
+    """Request body for register.
 
-    Other fields that clients send (e-mail, birthday, fingerprint, consent) are not stored. The
+    `claim` is the code of a claim link; `invite` is accepted at once.
+
+    Other fields that clients send (email, birthday, fingerprint, consent) are not stored. The
     operation checks the name and the password itself, to report all invalid fields together.
     """
 
@@ -126,7 +128,7 @@ class RegisterForm(Struct, kw_only=True):
 
 
 class ProviderObject(Struct, gc=False, kw_only=True):
-    """A provider of single sign-on, and the mode of registration for its people."""
+    """A provider of single sign-on, and the registration mode for its users."""
 
     id: str
     name: str
@@ -149,9 +151,9 @@ class ClaimLinkStatusObject(Struct, gc=False):
 
 @wire_name("Registration")
 class RegistrationOptionsObject(Struct, gc=False, kw_only=True):
-    """The mode of registration: `open` to everybody, with an `invite`, or `closed`.
+    """The registration mode: `open` to everyone, with an `invite`, or `closed`.
 
-    `mail` says whether this server sends e-mail, and so can reset passwords. Passkeys work on pages
+    `mail` says whether this server sends email, and so can reset passwords. Passkeys work on pages
     of `passkey_origin` only.
     """
 
@@ -170,14 +172,14 @@ class NewAccountObject(Struct, gc=False, kw_only=True):
 
 
 class MfaLogin(Struct, kw_only=True):
-    """Body of the second step of a login."""
+    """Request body for the second step of a login."""
 
     ticket: Annotated[str, Meta(max_length=256)]
     code: MfaCode
 
 
 class MfaCodeSubmission(Struct):
-    """A code on its way to the user's aggregate, and the kinds of codes that are accepted."""
+    """A two-factor code to verify, and which code types are accepted."""
 
     code: str
     recovery: bool = True
@@ -194,17 +196,17 @@ class MfaLoginObject(Struct, gc=False, kw_only=True):
 
 @wire_name("Forgot")
 class ForgotPasswordForm(Struct, kw_only=True):
-    """Body of forgot_password."""
+    """Request body for forgot_password."""
 
     login: Annotated[str, Meta(min_length=1, max_length=320)]
 
 
 @wire_name("Reset")
 class ResetPasswordForm(Struct, kw_only=True):
-    """Body of reset_password: `token` is the code of the link.
+    """Request body for reset_password. `token` is the code from the link.
 
-    `code` is one of the second factor, if an earlier reply asked for it. Clients send `method` and
-    `ticket` too.
+    `code` is a two-factor code, if an earlier response required one. Clients also send `method` and
+    `ticket`.
     """
 
     token: Annotated[str, Meta(min_length=1, max_length=128)]
@@ -213,7 +215,7 @@ class ResetPasswordForm(Struct, kw_only=True):
 
 
 class ResetObject(Struct, gc=False, kw_only=True):
-    """The first token after a reset. If a second factor is needed, the reply asks for a code."""
+    """The first token after a reset. If a second factor is needed, the response asks for a code."""
 
     token: str | UnsetType = UNSET
     user_id: str | UnsetType = UNSET
@@ -226,9 +228,7 @@ class ResetObject(Struct, gc=False, kw_only=True):
 
 
 class NewPassword(Struct, kw_only=True):
-    """The hash of a new password on its way to the user's aggregate, with the link that allows
-    it.
-    """
+    """A new password hash, and the hash of the reset link that authorizes it."""
 
     link: bytes
     password_hash: str
@@ -236,7 +236,7 @@ class NewPassword(Struct, kw_only=True):
 
 
 class NewLogin(Struct, kw_only=True):
-    """The hash of a new token, and the mark of the ways to log in with which it was earned."""
+    """A new token's hash, and the credentials fingerprint (`mark`) from the start of the login."""
 
     token: bytes
     mark: str
@@ -268,7 +268,7 @@ class AuthClientInfo(Struct, gc=False, kw_only=True):
 
 
 class AuthSessionObject(Struct, gc=False, kw_only=True):
-    """One session of a person. `id_hash` reveals nothing about its token."""
+    """One session of a user. `id_hash` reveals nothing about its token."""
 
     id_hash: str
     approx_last_used_time: str
@@ -276,13 +276,13 @@ class AuthSessionObject(Struct, gc=False, kw_only=True):
 
 
 class AuthSessionsObject(Struct, gc=False, kw_only=True):
-    """A person's sessions, most recently used first."""
+    """A user's sessions, most recently used first."""
 
     user_sessions: list[AuthSessionObject]
 
 
 class AuthSessionsLogout(Struct, kw_only=True):
-    """Body of logout_auth_sessions."""
+    """Request body for logout_auth_sessions."""
 
     session_id_hashes: Annotated[
         list[Annotated[str, Meta(max_length=64)]], Meta(min_length=1, max_length=64)
@@ -292,14 +292,14 @@ class AuthSessionsLogout(Struct, kw_only=True):
 
 @wire_name("EndedSessionQuestion")
 class SessionStatusForm(Struct, kw_only=True):
-    """Body of check_ended_session."""
+    """Request body for check_ended_session."""
 
     token: Annotated[str, Meta(max_length=200)]
 
 
 @wire_name("EndedSession")
 class SessionStatusObject(Struct, gc=False):
-    """Whether a person or the operator ended a session. False if the server does not know it."""
+    """Whether a user or the operator ended a session. False if the server does not know it."""
 
     ended: bool
 
@@ -317,7 +317,9 @@ def auth_session_object(token: Token, id_hash: str, used_at_ms: int) -> AuthSess
 
 
 class TotpEnable(Struct, kw_only=True):
-    """Body of enable_totp: a secret in Base32 that the client created, and a code for it."""
+    """Request body for enable_totp: a secret in Base32 that the client created, and a code for
+    it.
+    """
 
     password: CurrentPassword
     secret: Annotated[str, Meta(max_length=128)] | UnsetType | None = UNSET
@@ -340,16 +342,18 @@ class TotpEnabled(Struct, gc=False, kw_only=True):
 
 
 class TotpDisable(Struct, kw_only=True):
-    """Body of disable_totp: a code of the authenticator, or a backup code."""
+    """Request body for disable_totp: a code of the authenticator, or a backup code."""
 
     code: MfaCode
 
 
 @wire_name("BackupCodesAsked")
 class BackupCodesForm(Struct, kw_only=True):
-    """Body of regenerate_backup_codes. Only hashes are stored, so the old codes cannot be shown.
+    """Request body for regenerate_backup_codes.
 
-    Clients also send data for e-mails, which Hearth does not send.
+    Only hashes are stored, so the old codes cannot be shown.
+
+    Clients also send data for emails, which Hearth does not send.
     """
 
     password: CurrentPassword
@@ -363,7 +367,7 @@ class BackupCodes(Struct, gc=False, kw_only=True):
 
 
 class MfaLevelPut(Struct, kw_only=True):
-    """Body of set_guild_mfa_level: 1 means that moderators need a second factor."""
+    """Request body for set_guild_mfa_level: 1 means that moderators need a second factor."""
 
     level: Literal[0, 1]
 
@@ -378,9 +382,9 @@ class MfaLevelObject(Struct, gc=False, kw_only=True):
 
 
 class MyUserPatch(Form, kw_only=True):
-    """Body of update_my_user. Bots change names only.
+    """Request body for update_my_user. Bots change names only.
 
-    A new username, password or e-mail address needs `password`.
+    A new username, password or email address needs `password`.
     """
 
     username: Annotated[str, Meta(min_length=1, max_length=64)] | UnsetType = UNSET
@@ -401,7 +405,7 @@ class MyUserPatch(Form, kw_only=True):
 
 
 class MyProfilePatch(Struct, kw_only=True):
-    """Body of update_my_profile."""
+    """Request body for update_my_profile."""
 
     bio: Bio | UnsetType | None = UNSET
     pronouns: Pronouns | UnsetType | None = UNSET
@@ -417,7 +421,7 @@ class PasswordForm(Struct, kw_only=True):
 
 
 class ProfileQuery(Struct, kw_only=True):
-    """Query of get_user_profile."""
+    """Query parameters for get_user_profile."""
 
     with_mutual_guilds: bool = True
     with_mutual_friends: bool = False
@@ -455,7 +459,7 @@ class MutualGuild(Struct, gc=False, kw_only=True):
 
 
 class ProfileObject(Struct, gc=False, kw_only=True):
-    """A user's profile, for friends and for people who share a guild or a DM."""
+    """A user's profile, for friends and for users who share a guild or a DM."""
 
     user: ProfileUserObject
     user_profile: ProfileMetadata

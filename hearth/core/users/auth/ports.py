@@ -1,4 +1,4 @@
-"""Reads of accounts: a part of the `MetadataStore` port."""
+"""Interfaces for account queries and SSO providers."""
 
 from collections.abc import Iterable
 from typing import Protocol
@@ -13,10 +13,10 @@ from hearth.core.users.models import Application, Credential, Token, User
 
 
 class AccountStore(Protocol):
-    """How people and bots log in, and what belongs to an account alone."""
+    """Credentials, tokens and private account data."""
 
     async def credential(self, user_id: int) -> Credential | None:
-        """Return a person's password hash."""
+        """Return a user's password hash."""
         ...
 
     async def token(self, hash: bytes) -> Token | None:
@@ -28,7 +28,7 @@ class AccountStore(Protocol):
         ...
 
     async def user_tokens(self, user_id: int) -> list[Token]:
-        """Return every token of a user, the oldest first."""
+        """Return every token of a user, oldest first."""
         ...
 
     async def account(self, user_id: int) -> Account | None:
@@ -36,19 +36,19 @@ class AccountStore(Protocol):
         ...
 
     async def deleted_user_ids(self, user_ids: Iterable[int]) -> set[int]:
-        """Return those of these users whose accounts are deleted."""
+        """Return the users whose accounts are deleted."""
         ...
 
     async def second_factor(self, user_id: int) -> SecondFactor | None:
-        """Return a person's authenticator."""
+        """Return a user's authenticator."""
         ...
 
     async def recovery_codes(self, user_id: int) -> list[RecoveryCode]:
-        """Return a person's unused recovery codes."""
+        """Return a user's unused recovery codes."""
         ...
 
     async def one_time_link(self, hash: bytes) -> OneTimeLink | None:
-        """Return the single-use link whose SHA-256 is `hash`, also if it has expired."""
+        """Return the single-use link whose SHA-256 is `hash`, even if it has expired."""
         ...
 
     async def one_time_links(self, kind: str) -> list[OneTimeLink]:
@@ -68,7 +68,7 @@ class AccountStore(Protocol):
         ...
 
     async def harvests(self) -> list[Harvest]:
-        """Return the last data export of every user, the oldest first."""
+        """Return the last data export of every user, oldest first."""
         ...
 
     async def guilds_owned_by(self, user_id: int) -> list[int]:
@@ -84,7 +84,7 @@ class AccountStore(Protocol):
         ...
 
     async def user_by_skeleton(self, skeleton: str) -> User | None:
-        """Return the user whose name looks like this one (`core.names`)."""
+        """Return the user whose name has this confusable skeleton (see `usernames.py`)."""
         ...
 
     async def bot_application(self, bot_id: int) -> Application | None:
@@ -93,18 +93,18 @@ class AccountStore(Protocol):
 
 
 class LoginMethodStore(Protocol):
-    """The ways to log in without a password."""
+    """Passkeys and SSO identities."""
 
     async def passkey(self, credential_id: bytes) -> Passkey | None:
         """Return the passkey with the ID that its authenticator gave it."""
         ...
 
     async def passkeys(self, user_id: int) -> list[Passkey]:
-        """Return a person's passkeys, the oldest first."""
+        """Return a user's passkeys, oldest first."""
         ...
 
     async def used_challenges(self, user_id: int) -> list[UsedChallenge]:
-        """Return the challenges that a person's passkeys have answered, expired ones included."""
+        """Return a user's used passkey challenges, including expired ones."""
         ...
 
     async def identity(self, issuer: str, subject: str) -> SsoIdentity | None:
@@ -112,12 +112,12 @@ class LoginMethodStore(Protocol):
         ...
 
     async def identities(self, user_id: int) -> list[SsoIdentity]:
-        """Return a person's accounts at providers, the oldest link first."""
+        """Return a user's accounts at providers, the oldest link first."""
         ...
 
 
 class SsoProviderError(Exception):
-    """A provider gave no answer that can be used. The text says why, and has no secrets."""
+    """The provider returned no usable response. The message contains no secrets."""
 
     def __init__(self, text: str, failure: FailureKind = FailureKind.OPERATOR) -> None:
         super().__init__(text)
@@ -125,9 +125,9 @@ class SsoProviderError(Exception):
 
 
 class SsoAuthRequest(Struct, frozen=True, gc=False, kw_only=True):
-    """The values of one visit to a provider.
+    """The parameters of one authorization request.
 
-    With `max_age_s`, the person must have logged in there at most so long before `began_s`.
+    With `max_age_s`, the user must have authenticated at most that long before `began_s`.
     """
 
     redirect_uri: str
@@ -139,7 +139,7 @@ class SsoAuthRequest(Struct, frozen=True, gc=False, kw_only=True):
 
 
 class SsoProfile(Struct, frozen=True, gc=False, kw_only=True):
-    """A person for whom a provider vouches. Only `subject` identifies them."""
+    """A user profile from a provider. Only `subject` is a stable identifier."""
 
     subject: str
     username: str = ""
@@ -147,20 +147,20 @@ class SsoProfile(Struct, frozen=True, gc=False, kw_only=True):
 
 
 class SsoProvider(Protocol):
-    """A provider of OpenID Connect."""
+    """An OpenID Connect provider."""
 
     name: str
     issuer: str
-    """Without a slash at its end."""
+    """Has no trailing slash."""
     new_accounts: str | None
-    """The mode of registration for its people. None means the server's."""
+    """The registration mode for its users. None means the server's."""
     problem: str | None
     """Why logins fail, if the operator must know. The next successful login clears it."""
 
     async def login_url(self, visit: SsoAuthRequest) -> str:
-        """Return the address where a visit begins. Raises `SsoProviderError`."""
+        """Return the authorization URL. Raises `SsoProviderError`."""
         ...
 
     async def exchange_code(self, visit: SsoAuthRequest, code: str) -> SsoProfile:
-        """Return the person who came back from a visit with `code`. Raises `SsoProviderError`."""
+        """Exchange an authorization code for the user's profile. Raises `SsoProviderError`."""
         ...

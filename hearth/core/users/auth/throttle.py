@@ -1,4 +1,4 @@
-"""Waiting times after failed log-ins."""
+"""Exponential backoff after failed logins."""
 
 from hearth.core.counters import CounterKey, CounterTable, CounterValue
 
@@ -25,7 +25,7 @@ class LoginThrottle(CounterTable):
     def record_attempt(self, key: CounterKey, free: int, now: float) -> None:
         """Count an attempt as failed until `refund` or `reset` corrects that.
 
-        The result is not known yet, but many attempts may run at the same time.
+        The result is not known yet, but many attempts may run concurrently.
         """
         entry = self.get(key, now)
         count = 1 if entry is None else entry.amount + 1

@@ -14,7 +14,7 @@ MIN_SECRET_BYTES, MAX_SECRET_BYTES = 10, 64
 
 
 def parse_secret(text: str) -> bytes | None:
-    """Return the secret in Base32 text, or None if the text is invalid."""
+    """Decode a Base32 secret, or return None if it is invalid."""
     bare = "".join(text.split()).replace("-", "").rstrip("=").upper()
     try:
         secret = base64.b32decode(bare + "=" * (-len(bare) % 8))

@@ -27,7 +27,7 @@ LINKS = Table(OneTimeLink, "links", ["hash"])
 
 
 class AccountQueries(BaseQueries):
-    """Reads of accounts and of how people log in."""
+    """Queries for accounts and credentials."""
 
     async def credential(self, user_id: int) -> Credential | None:
         return await self._one(CREDENTIALS, "user_id = ?", user_id)

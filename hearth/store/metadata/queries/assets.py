@@ -1,4 +1,4 @@
-"""Images that people have set, and the blobs that stored data refers to, in SQL."""
+"""Images that users have set, and the blobs that stored data refers to, in SQL."""
 
 from collections.abc import Iterable
 
@@ -29,7 +29,7 @@ def referenced_blobs(connection: SqlConnection, after: bytes, limit: int) -> lis
 
 
 class AssetQueries(BaseQueries):
-    """Reads of images and of references to blobs."""
+    """Queries for assets and blob references."""
 
     async def asset(self, path: str) -> Asset | None:
         return await self._one(ASSETS, "path = ?", path)

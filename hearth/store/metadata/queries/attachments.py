@@ -1,4 +1,4 @@
-"""Attachments of messages, and files that are uploaded before their message, in SQL."""
+"""Attachments and pending uploads in SQL."""
 
 from collections.abc import Iterable
 
@@ -13,7 +13,7 @@ UPLOADS = Table(PendingUpload, "uploads", ["name"])
 
 
 class AttachmentQueries(BaseQueries):
-    """Reads of attachments and uploads."""
+    """Queries for attachments and uploads."""
 
     async def file(self, id: int) -> StoredFile | None:
         return await self._one(

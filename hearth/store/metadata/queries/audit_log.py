@@ -12,7 +12,7 @@ AUDIT_LOG = Table(AuditEntry, "audit_log", ids=["id"], json=["changes", "options
 
 
 class AuditQueries(BaseQueries):
-    """Reads of the audit log."""
+    """Queries for the audit log."""
 
     async def audit_entries(
         self,

@@ -13,7 +13,7 @@ BAN_SWEEPS = Table(BanSweep, "ban_sweeps", ["guild_id", "user_id"])
 
 
 class BanQueries(BaseQueries):
-    """Reads of bans."""
+    """Queries for bans."""
 
     async def bans(
         self, guild_id: int, limit: int, *, before: int | None = None, after: int | None = None

@@ -12,11 +12,11 @@ from hearth.store.sql.database import SqlConnection
 IS_THREAD = "type BETWEEN 10 AND 12"
 
 IS_DELETED = "EXISTS (SELECT 1 FROM deleted_channels WHERE channel_id = channels.id)"
-"""The condition that a row of `channels` is deleted and kept (`DeletedChannel`)."""
+"""Matches soft-deleted rows of `channels` (see `DeletedChannel`)."""
 
 
 def is_hidden_sql(column: str) -> str:
-    """Return the condition that the channel in `column`, or its parent, is deleted and kept."""
+    """Return a condition: the channel in `column`, or its parent, is soft-deleted."""
     return (
         "EXISTS (SELECT 1 FROM channels h JOIN deleted_channels d"  # noqa: S608
         f" ON d.channel_id IN (h.id, h.parent_id) WHERE h.id = {column})"
@@ -24,7 +24,7 @@ def is_hidden_sql(column: str) -> str:
 
 
 class _ChannelTable(Table[Channel]):
-    """The table of channels. A deleted channel takes its threads along."""
+    """Deleting a channel cascades to its threads."""
 
     def delete(self, connection: SqlConnection, structs: Sequence[Struct]) -> None:
         super().delete(connection, structs)
@@ -45,7 +45,7 @@ def _load_aggregate_ids(connection: SqlConnection, channel_ids: list[int]) -> di
 
 
 class ChannelQueries(BaseQueries):
-    """Reads of channels."""
+    """Queries for channels."""
 
     async def aggregate_id_of(self, channel_id: int) -> int | None:
         return await self._database.read_batched(_load_aggregate_ids, channel_id)

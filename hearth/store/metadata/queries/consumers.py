@@ -23,7 +23,7 @@ def advance(connection: SqlConnection, consumer: str, n: int) -> bool:
 
 
 class CursorQueries(BaseQueries):
-    """Reads of cursors."""
+    """Queries for cursors."""
 
     async def cursor(self, consumer: str) -> int:
         return await self._database.read(lambda c: cursor(c, consumer))

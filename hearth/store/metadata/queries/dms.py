@@ -1,4 +1,4 @@
-"""Private channels and their recipients in SQL."""
+"""DMs and their recipients in SQL."""
 
 from collections.abc import Collection
 
@@ -14,7 +14,7 @@ RECIPIENTS = Table(Recipient, "recipients", ["channel_id", "user_id"])
 
 
 def _load_dms(connection: SqlConnection, ids: Collection[int]) -> dict[int, DmChannel]:
-    """Return the private channels among these IDs."""
+    """Return the DMs among these IDs."""
     found = CHANNELS.group_by(connection, "id", ids)
     channels = {key: channel for key, (channel,) in found.items() if channel.guild_id is None}
     recipients = RECIPIENTS.group_by(connection, "channel_id", channels, "ORDER BY 1, 2")
@@ -22,7 +22,7 @@ def _load_dms(connection: SqlConnection, ids: Collection[int]) -> dict[int, DmCh
 
 
 def load_dm_snapshots(connection: SqlConnection, ids: Collection[int]) -> dict[int, Snapshot]:
-    """Return private channels by ID, each with its recipients in order of their IDs."""
+    """Return DMs by ID, each with its recipients ordered by ID."""
     found = _load_dms(connection, ids)
     users = USERS.group_by(
         connection, "id", {e.user_id for dm in found.values() for e in dm.recipients}
@@ -44,7 +44,7 @@ def load_dm_snapshots(connection: SqlConnection, ids: Collection[int]) -> dict[i
 
 
 def load_open_dms(connection: SqlConnection, user_ids: list[int]) -> dict[int, list[DmChannel]]:
-    """Return the private channels in each user's list, in order of their IDs."""
+    """Return the DMs in each user's list, ordered by ID."""
     listed = RECIPIENTS.group_by(connection, "user_id", user_ids, "AND open = 1 ORDER BY 2, 1")
     found = _load_dms(connection, {row.channel_id for rows in listed.values() for row in rows})
     return {i: [found[row.channel_id] for row in rows] for i, rows in listed.items()}
@@ -55,7 +55,7 @@ def _load_recipients(connection: SqlConnection, user_ids: list[int]) -> dict[int
 
 
 class DmQueries(BaseQueries):
-    """Reads of private channels."""
+    """Queries for DMs."""
 
     async def open_dms(self, user_id: int) -> list[DmChannel]:
         return await self._database.read_batched(load_open_dms, user_id, consistent=True) or []

@@ -9,7 +9,7 @@ EMOJI_IMAGES = Table(EmojiImage, "emoji_images", ["emoji_id"])
 
 
 class EmojiQueries(BaseQueries):
-    """Reads of emojis."""
+    """Queries for emojis."""
 
     async def emoji(self, emoji_id: int) -> Emoji | None:
         return await self._one(EMOJIS, "id = ?", emoji_id)

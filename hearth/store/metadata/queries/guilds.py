@@ -36,7 +36,7 @@ _GUILD_COLUMNS = {
     **dict.fromkeys(("users", "application_emojis"), "-1"),
     "guilds": "id",
 }
-"""Tables whose IDs appear in addresses or as keys of aggregates, with the guild of a row."""
+"""Tables whose IDs appear in URLs or as aggregate IDs, with the SQL for a row's guild."""
 
 
 def load_guild_snapshots(connection: SqlConnection, ids: list[int]) -> dict[int, Snapshot]:
@@ -78,7 +78,7 @@ def load_guild_snapshots(connection: SqlConnection, ids: list[int]) -> dict[int,
 
 
 class GuildQueries(BaseQueries):
-    """Reads of guilds."""
+    """Queries for guilds."""
 
     async def guild(self, guild_id: int) -> Snapshot | None:
         return await self._database.read_batched(load_guild_snapshots, guild_id, consistent=True)

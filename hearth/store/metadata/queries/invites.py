@@ -9,7 +9,7 @@ INVITES = Table(Invite, "invites", ["code"])
 
 
 class InviteQueries(BaseQueries):
-    """Reads of invites."""
+    """Queries for invites."""
 
     async def invite(self, code: str) -> Invite | None:
         return await self._one(

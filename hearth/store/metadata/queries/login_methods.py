@@ -10,7 +10,7 @@ IDENTITIES = Table(SsoIdentity, "identities", ids=["id"])
 
 
 class LoginMethodQueries(BaseQueries):
-    """Reads of the ways to log in without a password."""
+    """Queries for passkeys and SSO identities."""
 
     async def passkey(self, credential_id: bytes) -> Passkey | None:
         return await self._one(PASSKEYS, "credential_id = ?", credential_id)

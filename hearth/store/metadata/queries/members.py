@@ -61,7 +61,7 @@ def _read_page(connection: SqlConnection, guild_id: int, after: int) -> list[lis
 
 
 class MemberQueries(BaseQueries):
-    """Reads of memberships."""
+    """Queries for memberships."""
 
     async def temporary_members(self) -> list[Member]:
         return await self._many(MEMBERS, "WHERE temporary = 1 AND roles = '[]'")

@@ -8,7 +8,7 @@ OPEN_POLLS = Table(OpenPoll, "open_polls", ["message_id"], parents=[("channels",
 
 
 class PollQueries(BaseQueries):
-    """Reads of open polls."""
+    """Queries for open polls."""
 
     async def open_polls(self, limit: int) -> list[OpenPoll]:
         return await self._few(OPEN_POLLS, "ORDER BY ends_at_ms, message_id LIMIT ?", limit)

@@ -75,7 +75,7 @@ MentionReader = tuple[int, frozenset[int]]
 def _count_unread(
     connection: SqlConnection, readers: list[MentionReader]
 ) -> dict[MentionReader, dict[int, tuple[int, int]]]:
-    """Return the unread mentions of each reader by channel: all, and those of the user alone."""
+    """Return each reader's unread mentions by channel, as (total, direct)."""
     rows = [
         (i, user_id, target_id)
         for i, (user_id, target_ids) in enumerate(readers)
@@ -109,7 +109,7 @@ def _count_unread(
 
 
 class ReadStateQueries(BaseQueries):
-    """Reads of read states and mentions, and the clean-up of old mentions."""
+    """Queries for read states and mentions, and the clean-up of old mentions."""
 
     async def read_states(self, user_id: int) -> list[ReadState]:
         return await self._many(READ_STATES, "WHERE user_id = ? ORDER BY channel_id", user_id)

@@ -1,7 +1,7 @@
-"""Reads of everything that a log-in needs, in as few steps as possible.
+"""Batched queries for authentication and READY.
 
-If thousands of people log in at once, each statement costs more than its rows, because its thread
-waits for the interpreter. One statement therefore reads for many people.
+When thousands of clients connect at once, the cost per statement dominates, because its thread
+waits for the GIL. Each statement therefore serves many users.
 """
 
 from collections.abc import Iterable
@@ -70,7 +70,7 @@ IdsByKind = dict[int, list[int]]
 
 
 def _load_token_owners(connection: SqlConnection, hashes: list[bytes]) -> dict[bytes, TokenOwner]:
-    # Statements have only three sizes, because each one is cached.
+    # Pad to one of three sizes, so that the statement cache stays effective.
     size = next(each for each in (1, 8, MAX_BATCH_KEYS) if each >= len(hashes))
     columns = [connection.to_hex("t.hash"), "t.user_id", "f.user_id", "a.flags"]
     source = _TOKEN_OWNERS.format(",".join("?" * size))
@@ -128,13 +128,13 @@ def _load_details(
 
 
 class ReadyQueries(BaseQueries):
-    """Reads for log-ins."""
+    """Reads for logins."""
 
     async def token_owner(self, hash: bytes) -> TokenOwner | None:
         return await self._database.read_batched(_load_token_owners, hash)
 
     async def ready_data(self, user_id: int, *, bot: bool = False) -> ReadyData:
-        # Most tables have nothing about most users. The first statement tells which ones do.
+        # Most users have no rows in most tables, so probe first.
         found = await self._database.read_batched(_probe_all, user_id) or {}
         guild_ids = found.get(_GUILDS, [])
         if found.keys() <= {_GUILDS}:

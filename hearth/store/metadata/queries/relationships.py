@@ -62,7 +62,7 @@ def load_user_states(
 ) -> dict[int, UserState]:
     """Return everything stored about each user's view of others and of notifications.
 
-    Without `archived`, the read states of archived threads are left out.
+    Without `archived`, the read states of archived threads are omitted.
     """
 
     def rows(table: Table[Stored], condition: str = "") -> dict[int, list[Stored]]:
@@ -91,7 +91,7 @@ def load_user_states(
 
 
 class RelationshipQueries(BaseQueries):
-    """Reads of relationships, notes and settings."""
+    """Queries for relationships, notes and settings."""
 
     async def relationships(self, user_id: int) -> list[Relationship]:
         return await self._many(RELATIONSHIPS, "WHERE user_id = ? ORDER BY other_id", user_id)

@@ -8,7 +8,7 @@ SAVED_MESSAGES = Table(SavedMessage, "saved_messages", ["user_id", "message_id"]
 
 
 class SavedMessageQueries(BaseQueries):
-    """Reads of saved messages."""
+    """Queries for saved messages."""
 
     async def saved_messages(self, user_id: int) -> list[SavedMessage]:
         clause = "WHERE user_id = ? ORDER BY saved_at_ms DESC, message_id DESC"

@@ -12,11 +12,11 @@ _ATTENDING = (
     " (SELECT 1 FROM attendances own WHERE own.event_id = attendances.event_id"
     " AND own.occurrence_id = ? AND own.user_id = attendances.user_id))"
 )
-"""Selects those who said yes to an occurrence, or to its series and nothing to the occurrence."""
+"""Matches users who accepted the occurrence, or accepted the series and did not override it."""
 
 
 class ScheduledEventQueries(BaseQueries):
-    """Reads of scheduled events."""
+    """Queries for scheduled events."""
 
     async def scheduled_event(self, event_id: int) -> ScheduledEvent | None:
         return await self._one(SCHEDULED_EVENTS, "id = ?", event_id)

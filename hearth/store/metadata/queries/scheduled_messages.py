@@ -9,7 +9,7 @@ SCHEDULED_LOGINS = Table(ScheduledLogin, "scheduled_logins", ["scheduled_id"])
 
 
 class ScheduledMessageQueries(BaseQueries):
-    """Reads of scheduled messages."""
+    """Queries for scheduled messages."""
 
     async def scheduled_messages(self, user_id: int) -> list[ScheduledMessage]:
         clause = "WHERE user_id = ? ORDER BY due_at_ms, id"

@@ -8,7 +8,7 @@ STICKERS = Table(Sticker, "stickers", ids=["id"])
 
 
 class StickerQueries(BaseQueries):
-    """Reads of stickers."""
+    """Queries for stickers."""
 
     async def sticker(self, sticker_id: int) -> Sticker | None:
         return await self._one(STICKERS, "id = ?", sticker_id)

@@ -8,7 +8,7 @@ TEMPLATES = Table(Template, "templates", ["code"])
 
 
 class TemplateQueries(BaseQueries):
-    """Reads of templates."""
+    """Queries for templates."""
 
     async def template(self, code: str) -> Template | None:
         return await self._one(TEMPLATES, "code = ?", code)

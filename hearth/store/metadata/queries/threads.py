@@ -81,7 +81,7 @@ def _strip_separators(name_words: str) -> str:
 
 
 class ThreadQueries(BaseQueries):
-    """Reads of threads."""
+    """Queries for threads."""
 
     async def threads(
         self, guild_id: int, thread_ids: Iterable[int], *, deleted: bool = False

@@ -11,7 +11,7 @@ USERS = Table(User, "users", ids=["id"])
 
 
 class UserQueries(BaseQueries):
-    """Reads of users."""
+    """Queries for users."""
 
     async def users(self, ids: Iterable[int]) -> list[User]:
         requested = list(ids)

@@ -1,4 +1,4 @@
-"""Welcome settings, join requests, vanity addresses and the targets of invites in SQL."""
+"""Welcome settings, join requests, vanity URLs and the targets of invites in SQL."""
 
 from hearth.core.community.models import (
     APPROVED,
@@ -22,7 +22,7 @@ WELCOME_TABLES = (WELCOMES, ONBOARDING_ANSWERS, JOIN_REQUESTS, VANITY_URLS, INVI
 
 
 class WelcomeQueries(BaseQueries):
-    """Reads of what newcomers meet."""
+    """Queries for welcome settings, join requests and special invites."""
 
     async def welcome_settings(self, guild_id: int) -> WelcomeSettings | None:
         return await self._one(WELCOMES, "guild_id = ?", guild_id)

@@ -1,6 +1,6 @@
-"""Removes location and other metadata from photos and videos without decoding them.
+"""Strips location and other metadata from photos and videos without decoding them.
 
-Pixels, color profiles, orientation and animation stay. Damaged files are no error.
+Pixels, color profiles, orientation and animation are preserved. Corrupt files do not raise.
 """
 
 import mimetypes
@@ -33,17 +33,17 @@ _IN_PLACE: dict[FileType, Callable[[FileData], Iterable[Edit]]] = {
     "tiff": embedded.tiff_edits,
     "other": embedded.edits,
 }
-"""Formats whose parts refer to positions in the file, so that nothing may move."""
+"""Formats with absolute offsets, which must be edited in place."""
 
 _MEDIA_EXTENSIONS = re.compile(
     r"\.(jfif|webp|avif|hei[cf]|hif|jx[lr]|jp2|psd|dng|cr[23]|nef|nrw|arw|orf|rw2|raf|pef|srw"
     r"|crw|mrw|x3f|iiq|3fr|m4[av]|mkv|3g[p2]|flv|wmv|lrv|ins[pv])$|^[^.]*$"
 )
-"""Names of photos and videos that Python's table may lack, and names that say nothing."""
+"""Photo and video extensions that `mimetypes` may lack, and names without an extension."""
 
 
 def file_type(head: bytes) -> FileType | None:
-    """Return the format of a file by its first bytes, or None if there is nothing to remove."""
+    """Return a file's format by its first bytes, or None if there is nothing to remove."""
     matching: list[FileType] = [
         name for name, start in _SIGNATURES.items() if re.match(start, head, re.DOTALL)
     ]

@@ -10,7 +10,7 @@ Edit = tuple[int, int, bytes]
 
 
 class MalformedFileError(ValueError):
-    """Nothing behind this place can be read."""
+    """The rest of the file is missing or cannot be parsed."""
 
 
 def apply_edits(data: FileData, edits: Iterable[Edit]) -> list[memoryview | bytes]:

@@ -16,7 +16,7 @@ MAX_GPS_VALUES = 4_096
 """Limit on the length of a GPS tag. The longest ones are short texts."""
 
 TAG_BYTES = 64 << 10
-"""Length of the start of a video in which coordinates are looked for as text."""
+"""How much of the start of a video is scanned for coordinates in text form."""
 
 _GPS = 0x8825
 _NESTED = (0x014A, 0x8769)
@@ -43,7 +43,7 @@ def tiff_edits(data: FileData) -> Iterator[Edit]:
 
 
 def edits(data: FileData) -> Iterator[Edit]:
-    """Clean a raw photo that is no TIFF, or a Photoshop, AVI, FLV or WMV file."""
+    """Clean a non-TIFF raw photo, or a Photoshop, AVI, FLV or WMV file."""
     yield from block_edits(data)
     for found in _COORDINATES.finditer(data, 0, TAG_BYTES):
         yield found.start(), found.end(), re.sub(rb"\d", b"0", found[0])

@@ -40,7 +40,7 @@ _PRIVATE_UUIDS = frozenset(
 _CANON = bytes.fromhex("85c0b687820f11e08111f4ce462b6a48")
 
 _NO_EXIF = b"\0\0\0\0MM\0*\0\0\0\x08\0\0\0\0\0\0"
-"""An Exif item of HEIC or AVIF that says nothing. Some decoders refuse an invalid one."""
+"""An empty Exif item for HEIC and AVIF. Some decoders reject an invalid one."""
 
 
 class _Box(NamedTuple):
@@ -62,7 +62,7 @@ def edits(data: FileData) -> Iterator[Edit]:
     yield from _child_edits(data, root, 0, 0)
     if sniff_image_type(data[:64]) is not None and not _find_box(
         data, root, b"mdat"
-    ):  # A damaged photo.
+    ):  # A corrupt photo.
         yield from embedded.block_edits(data)
 
 
@@ -112,7 +112,7 @@ def _uuid_edits(data: FileData, box: _Box, *, is_top: bool) -> Iterator[Edit]:
 def _user_data_edits(data: FileData, parent: _Box) -> Iterator[Edit]:
     """Keep only titles and chapters: each maker has its own boxes for location and camera."""
     for box in _iter_boxes(data, parent.start, parent.end):
-        # Some programs move the notes of a phone (handler `mdta`) to the place of a song's title.
+        # Some programs move a phone's metadata (handler `mdta`) to where song titles are stored.
         if box.name == b"meta" and b"mdta" not in data[box.start : box.start + 32]:
             tags = _find_box(data, box._replace(start=box.start + 4), b"ilst")
             for tag in _iter_boxes(data, tags.start, tags.end) if tags else ():
@@ -182,7 +182,7 @@ def _metadata_items(data: FileData, start: int, end: int) -> Iterator[Edit]:
 
 
 def _iter_extents(data: FileData, at: int) -> Iterator[tuple[int, bool, int, int]]:
-    """Yield item, whether its place counts from `idat`, place and length of each extent."""
+    """Yield (item ID, is relative to `idat`, offset, length) for each extent."""
     version = data[at]
     sizes = data[at + 4], data[at + 5]
     offset_size, length_size, base_size = sizes[0] >> 4, sizes[0] & 15, sizes[1] >> 4
@@ -199,7 +199,7 @@ def _iter_extents(data: FileData, at: int) -> Iterator[tuple[int, bool, int, int
     for _ in range(number(2 if version < 2 else 4)):
         item = number(2 if version < 2 else 4)
         in_idat = bool(version and number(2) & 15)
-        number(2)  # where the data is, if it is in another file
+        number(2)  # data_reference_index
         base = number(base_size)
         for _ in range(number(2)):
             number(index_size)
@@ -215,7 +215,7 @@ def _find_box(data: FileData, parent: _Box, name: bytes, *deeper: bytes) -> _Box
 
 
 def _iter_boxes(data: FileData, at: int, end: int) -> Iterator[_Box]:
-    """Yield the boxes up to the first damaged one."""
+    """Yield the boxes up to the first corrupt one."""
     while at + 8 <= end:
         length, name, inside = int.from_bytes(data[at : at + 4]), data[at + 4 : at + 8], at + 8
         if length == 1:

@@ -1,10 +1,10 @@
-"""Copies the segments of a PNG, JPEG, GIF or WebP file that belong to the image.
+"""Strips metadata from PNG, JPEG, GIF and WebP files by copying only their image segments.
 
-Pixels, color profiles and animation stay as they are. Only the orientation survives, because
-a photo would lie on its side without it. Data behind the end of an image is dropped.
+Pixels, color profiles and animation are preserved. Of the metadata, only the orientation is kept,
+so that photos stay upright. Trailing data is dropped.
 
-Damaged files are no error. As decoders do, this file skips bytes that fit nowhere. A file that only
-begins as an image and has no pixels stays as it is, up to the first trace of metadata in it.
+Like a decoder, this module skips stray bytes instead of raising. A file with an image signature but
+no pixels is kept up to the first trace of metadata.
 
 Sources: PNG (W3C, third edition), JPEG (ITU T.81), GIF89a, WebP container specification, Exif 2.32.
 """
@@ -30,7 +30,7 @@ class SegmentAction(Enum):
 KEEP, PIXELS, DROP = SegmentAction
 
 Segment = tuple[int, int, SegmentAction | bytes]
-"""Start, end and fate of a segment, or the bytes that replace it."""
+"""A segment's start and end, and its action or replacement bytes."""
 
 _PNG_KEPT = frozenset(
     b"IHDR PLTE IDAT IEND tRNS gAMA cHRM sRGB iCCP cICP mDCV cLLI sBIT bKGD pHYs"
@@ -58,7 +58,7 @@ def stripped_parts(type: str, data: FileData) -> list[memoryview | bytes]:
                 kept.append(view[start:end])
                 has_pixels = has_pixels or action is PIXELS
     except (MalformedFileError, IndexError):
-        pass  # The file ends here, or nothing behind can be read.
+        pass  # The rest of the file is missing or cannot be parsed.
     if has_pixels:
         return kept
     trace = _TRACE.search(data)
@@ -102,7 +102,7 @@ def _jpeg_segments(data: FileData) -> Iterator[Segment]:
         if marker == 0xD9:
             break
         end = at + 2 + int.from_bytes(data[at + 2 : at + 4])
-        if marker in (0x00, 0xFF) or end < at + 4:  # padding, or a damaged segment
+        if marker in (0x00, 0xFF) or end < at + 4:  # padding, or a corrupt segment
             at += 1
             continue
         if end > len(data):
@@ -175,7 +175,7 @@ def _color_table_size(flags: int) -> int:
 
 
 def _blocks_end(data: FileData, at: int) -> int:
-    """Return where a series of GIF sub-blocks ends. One that is cut short ends behind the file."""
+    """Return the end of a run of GIF sub-blocks, which is past EOF if it is truncated."""
     while at < len(data) and data[at]:
         at += 1 + data[at]
     return at + 1
