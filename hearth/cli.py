@@ -24,6 +24,7 @@ from hearth.commands.admin.users import user
 from hearth.commands.backups import backups
 from hearth.commands.cluster import cluster
 from hearth.commands.doctor.cli import doctor
+from hearth.commands.health import health
 from hearth.commands.proxy import proxy
 from hearth.commands.serve import serve
 from hearth.commands.transfer.files import files
@@ -49,6 +50,7 @@ admin.add_command(operators)
 admin.add_command(imports)
 admin.add_command(stored_settings)
 main.add_command(doctor)
+main.add_command(health)
 main.add_command(backups)
 main.add_command(cluster)
 main.add_command(proxy)

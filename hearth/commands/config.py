@@ -14,6 +14,7 @@ from hearth.config.derived import ConfigValues
 from hearth.config.load import apply_setup_choice, build_config, read_values
 from hearth.config.sections import ConfigSource
 from hearth.store.data_directory import has_data
+from hearth.util.containers import in_container
 from hearth.util.tcp_ports import ALLOW_LOW_PORTS
 
 
@@ -102,4 +103,9 @@ def report_errors(config: Config) -> Generator[None]:
 
 def _permission_denied_message(path: Path) -> str:
     owner = owner_name(path)
-    return f"{path}: Permission denied. It belongs to {owner}: run the command as {owner} or root."
+    users = owner if owner == "root" else f"{owner} or root"
+    message = f"{path}: Permission denied. It belongs to {owner}: run the command as {users}."
+    if in_container():
+        ids = f"{os.geteuid()}:{os.getegid()}"
+        message += f" For a bind mount, run `chown -R {ids} DIRECTORY` on the host instead."
+    return message

@@ -46,7 +46,7 @@ def serve_with_setup(
     from hearth.commands.workers import get_worker_count, serve_with_workers
     from hearth.server.run import run, serve
     from hearth.server.shutdown import StopSignal
-    from hearth.server.tls.setup_page import SetupPage
+    from hearth.server.tls.setup_page import SetupPage, container_host_address
     from hearth.server.workers.supervisor import EXIT_RESTART, Worker
 
     first, code = True, EXIT_RESTART
@@ -61,10 +61,12 @@ def serve_with_setup(
         async def main() -> None:
             stops.append(stop := StopSignal(worker))
             closed = (lambda: None) if worker is None else worker.signal_ready
+            behind_nat = container_host_address(config) is not None
+            print_link = partial(_print_setup_link, behind_nat=behind_nat)
             setup = SetupPage(
                 config,
                 config.server.data / SETUP_PENDING_FILE,
-                _print_setup_link if first else None,
+                print_link if first else None,
                 closed,
             )
             on_ready = ready if first else ready_again
@@ -94,11 +96,13 @@ def _settings_for_setup(config: Config) -> Config:
     return replace(config, http=replace(config.http, listen=loopback))
 
 
-def _print_setup_link(page: str, claim: str) -> None:
+def _print_setup_link(page: str, claim: str, *, behind_nat: bool) -> None:
     """Print the link to the setup page, and the same code as a claim link."""
     lines = ["", "Set up your server with this link. It is valid for a day:", "", f"    {page}", ""]
     host = urlsplit(page).hostname or LOOPBACK
-    if host != LOOPBACK:
+    if behind_nat:
+        lines.append(f"If it does not open, replace {host} with another address of the host.")
+    elif host != LOOPBACK:
         lines.append("It also works from another device.")
         if is_private(host):
             lines[-1] += f" From another network, replace {host} with the public address."
@@ -107,7 +111,7 @@ def _print_setup_link(page: str, claim: str) -> None:
             "It works on this machine only. For other devices, connect this machine to their"
             " network and restart, or set [setup] host to its address."
         )
-    if urlsplit(claim).hostname == LOOPBACK:
+    if urlsplit(claim).hostname == LOOPBACK and not behind_nat:
         lines.append(f"To try Hearth on this machine only, create your account here: {claim}")
     # Scripts read standard output, and the log is kept, so the link goes to neither.
     click.echo("\n".join([*lines, ""]), err=True)

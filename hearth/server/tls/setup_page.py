@@ -31,6 +31,7 @@ from hearth.server.tls.setup_choices import (
     store_choice,
 )
 from hearth.util.addresses import LOOPBACK, local_ipv4
+from hearth.util.containers import in_container
 from hearth.util.hosts import format_host_port, format_origin, is_private
 
 logger = logging.getLogger(__name__)
@@ -78,6 +79,16 @@ class SetupState(Struct):
     chosen: SetupChoice | None
 
 
+def container_host_address(config: Config) -> str | None:
+    """Return the address of the container's host, or None if there is none or it is unknown.
+
+    Browsers cannot reach a container's own address, but they must reach its voice address.
+    """
+    if config.setup.host or not config.voice.addresses or not in_container():
+        return None
+    return str(config.voice.addresses[0])
+
+
 class SetupPage:
     """The setup page during one run of the server.
 
@@ -95,6 +106,7 @@ class SetupPage:
         self._config, self._pending, self._print_link = config, pending, print_link
         self._on_close = on_close
         self._address = str(config.setup.host or local_ipv4())
+        self._host_address = container_host_address(config)
         self._next: SetupChoice | None = None
         """The choice that the next run applies."""
         self._opened = asyncio.Event()
@@ -126,7 +138,7 @@ class SetupPage:
         if self._print_link is not None and reached:
             with suppress(ApiError):  # The disk is full, which the server reports by itself.
                 link = await create_one_time_link(self._runtime, "claim")
-                page = format_origin("http", reached[0], port) + SETUP_PATH
+                page = format_origin("http", self._host_address or reached[0], port) + SETUP_PATH
                 self._print_link(f"{page}#{link.partition('=')[2]}", link)
         self._runtime.tasks.start(self._close_at_end(), name="setup")
 
@@ -186,7 +198,8 @@ class SetupPage:
         found = None if self._next else await asyncio.to_thread(self._choices.check_port)
         blocked = found and BlockedPort(*found, identify_proxy(found.program))
         port = self._config.setup.port
-        return SetupState(self._address, is_private(self._address), port, blocked, chosen)
+        address = self._host_address or self._address
+        return SetupState(address, is_private(address), port, blocked, chosen)
 
     def _current_choice(self) -> SetupChoice | None:
         choice, renewer = infer_choice(self._config), self._https.renewer

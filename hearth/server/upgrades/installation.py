@@ -4,6 +4,8 @@ import os
 from contextlib import suppress
 from pathlib import Path
 
+from hearth.util.containers import in_container
+
 EXECUTABLE_ENV = "HEARTH_EXECUTABLE"
 """Environment variable in which the executable names its own file."""
 
@@ -36,7 +38,7 @@ def upgrade_instructions() -> str:
         return "This Hearth runs from a clone: run `git pull` and `make setup`, and restart it."
     if _is_packaged():
         return "This Hearth is a Debian package: run `apt install ./FILE.deb`."
-    if any(os.path.exists(mark) for mark in ("/.dockerenv", "/run/.containerenv")):
+    if in_container():
         return (
             "This Hearth runs in a container: start one from the new image, with the same volume."
         )

@@ -1,0 +1,38 @@
+"""`hearth health`: the health check for containers.
+
+It uses the admin socket, because the HTTP port, scheme and certificate change during the setup.
+"""
+
+from pathlib import Path
+
+import click
+
+from hearth.commands.config import load_config, require_data
+from hearth.net.admin_client import send_admin_request
+
+
+@click.command()
+@click.option("--config", type=click.Path(path_type=Path), help="Config file, in TOML.")
+@click.option("--data", help="Data directory of the server. Default: ./data.")
+@click.option(
+    "--timeout",
+    type=click.IntRange(1, 3600),
+    default=10,
+    metavar="SECONDS",
+    help="How long to wait for the server. Default: 10.",
+)
+def health(config: Path | None, data: str | None, timeout: int) -> None:
+    """Exit with 0 if the server is running and responsive, and with 1 otherwise."""
+    settings = load_config(config, data)
+    require_data(settings)
+    socket_path = settings.server.data / "admin.sock"
+    try:
+        response = send_admin_request(socket_path, {"operation": "report_health"}, timeout)
+    except TimeoutError:
+        raise click.ClickException(f"The server did not respond within {timeout} s.") from None
+    except OSError as error:
+        reason = error.strerror or error
+        raise click.ClickException(f"Cannot reach a server at {socket_path}: {reason}.") from None
+    if "error" in response:
+        raise click.ClickException(response["error"]["message"])
+    click.echo(f"Hearth {response['value']['version']} is running.")
