@@ -31,7 +31,7 @@ help:
 	@echo "make tables  write the generated pages of the documentation"
 	@echo "make setup   install Hearth into .venv and build the web client"
 	@echo "make docs    build the documentation site into site/"
-	@echo "make dist    build all packages into dist/; fewer: ARCH=amd64 FORM=executable"
+	@echo "make dist    build what this machine can into dist/; fewer: ARCH=amd64 FORM=executable"
 	@echo "make wheel   build only the wheel and the source archive"
 	@echo "make bench   measure speed and memory, and write perf/RESULTS.md"
 	@echo "make soak    run the hour-long tests and fuzzing"

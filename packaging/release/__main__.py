@@ -11,7 +11,7 @@ from pathlib import Path
 import click
 
 from hearth import __version__
-from release import deb, debian, executable, image, sbom, signing, tree, wheels
+from release import deb, debian, executable, image, sbom, signing, targets, tree, wheels
 from release.base import (
     ARCHITECTURES,
     ROOT,
@@ -52,13 +52,16 @@ def fetch(names: tuple[str, ...], or_newest: bool) -> None:
 
 
 @main.command()
-@click.option("--arch", multiple=True, type=click.Choice([*ARCHITECTURES]), help="Default: all.")
+@click.option(
+    "--arch", multiple=True, type=click.Choice([*ARCHITECTURES]), help="Default: all possible."
+)
 @click.option("--form", multiple=True, type=click.Choice([*FORMATS]), help="Default: all.")
 @click.option("--key", type=click.Path(path_type=Path), help="Secret key of minisign.")
 @click.option("--out", type=click.Path(file_okay=False, path_type=Path), default=ROOT / "dist")
 @click.option("--release-url", envvar="RELEASE_URL", default="", help="Page for update checks.")
 @click.option("--fast", is_flag=True, help="Compress quickly. The files become larger.")
 @click.option("--offline", is_flag=True, help="Use the downloads that are here, pinned or not.")
+@click.option("--or-newest", is_flag=True, help="Replace versions that Debian no longer offers.")
 def build(
     arch: tuple[str, ...],
     form: tuple[str, ...],
@@ -67,20 +70,21 @@ def build(
     release_url: str,
     fast: bool,
     offline: bool,
+    or_newest: bool,
 ) -> None:
     """Build the packages, the wheel and the source archive."""
-    architectures = [ARCHITECTURES[name] for name in dict.fromkeys(arch or ARCHITECTURES)]
+    architectures, skipped = targets.select(arch, offline=offline)
+    if form and not architectures:
+        raise BuildError("\n".join(f"{name}: {reason}" for name, reason in skipped.items()))
     key = key and key.expanduser()  # Only some shells expand SIGNING_KEY=~/FILE.
     if key and not key.is_file():
         raise BuildError(f"There is no file {key}. SIGNING_KEY must name a key from `minisign -G`.")
     if release_url and not re.fullmatch(r"https://[\w.-]+(:\d+)?(/\S*)?", release_url):
         raise BuildError("RELEASE_URL must begin with https:// and a host name.")
-    for architecture in architectures:
-        architecture.tool("gcc")
     if not (ROOT / "hearth/web/dist/index.html").exists():
         raise BuildError("The web client is not built. Run `make setup`, and read its messages.")
     if not offline:
-        _fetch(architectures, or_newest=False)
+        _fetch(architectures, or_newest)
     for architecture in architectures:
         if not wheels.unpacked_dir(architecture).exists():
             raise BuildError(
@@ -118,17 +122,23 @@ def build(
         if key:
             signing.sign(sorted({*new.iterdir()} - {public_key}), key, __version__)
         _publish(new, out)
-    if not release_url:
+    for name, reason in skipped.items():
+        print(f"dist: SKIPPED {name} ({', '.join(form or FORMATS)}). {reason}")
+    if architectures and not release_url:
         print("dist: these packages offer no update checks. To add them: make dist RELEASE_URL=URL")
-    if "deb" in (form or FORMATS) and "@" not in os.environ.get("MAINTAINER", ""):
+    if architectures and "deb" in (form or FORMATS) and "@" not in os.environ.get("MAINTAINER", ""):
         print("dist: the Debian package names no contact. Set MAINTAINER='NAME <EMAIL>'")
     if not key:
         print("dist: these files are NOT SIGNED. To sign them: make dist SIGNING_KEY=FILE")
 
 
+def _with_native(architectures: list[Architecture]) -> list[Architecture]:
+    """Add the native architecture, whose Python compiles the bytecode for all targets."""
+    return [*dict.fromkeys([*architectures, native_architecture()])] if architectures else []
+
+
 def _fetch(architectures: list[Architecture], or_newest: bool) -> None:
-    # This machine's Python compiles the bytecode for all architectures.
-    for each in dict.fromkeys([*architectures, native_architecture()]):
+    for each in _with_native(architectures):
         debian.fetch(each, or_newest=or_newest)
     for each in architectures:
         wheels.fetch(each)
@@ -136,7 +146,7 @@ def _fetch(architectures: list[Architecture], or_newest: bool) -> None:
 
 def _unreproducible_inputs(architectures: list[Architecture]) -> Iterator[str]:
     """Yield the inputs that another build of this commit would not have."""
-    for each in dict.fromkeys([*architectures, native_architecture()]):
+    for each in _with_native(architectures):
         if others := [package.name for package in debian.find_mismatches(each)]:
             yield f"debian.lock: {', '.join(others)}"
     if _has_git() and (changed := run("git", "status", "--porcelain", cwd=ROOT).splitlines()):

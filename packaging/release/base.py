@@ -91,7 +91,7 @@ def native_architecture() -> Architecture:
     for architecture in ARCHITECTURES.values():
         if (platform.system(), platform.machine()) == ("Linux", architecture.machine):
             return architecture
-    raise BuildError("Packages are built on Linux for amd64 or arm64. Here, use `make wheel`.")
+    raise BuildError("Building packages requires Linux on amd64 or arm64.")
 
 
 def require_program(program: str, package: str) -> None:

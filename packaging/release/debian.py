@@ -108,6 +108,13 @@ def fetch(architecture: Architecture, *, or_newest: bool) -> None:
         apt.download(missing)
 
 
+def require_apt() -> None:
+    """Raise BuildError unless this machine can download and verify Debian packages."""
+    require_program("apt-get", "apt")
+    if not KEYRING.exists():
+        raise BuildError("The build needs Debian's keys: apt-get install debian-archive-keyring")
+
+
 def write_lock() -> None:
     """Pin the newest versions."""
     lines = [f"# Debian {SUITE}: architecture, package, version, SHA-256. See `make lock-debian`."]
@@ -193,9 +200,7 @@ def _apt_source(variable: str, archive: str, suite: str) -> str:
 
 @contextmanager
 def _apt(architecture: Architecture) -> Iterator[_Apt]:
-    require_program("apt-get", "apt")
-    if not KEYRING.exists():
-        raise BuildError("The build needs Debian's keys: apt-get install debian-archive-keyring")
+    require_apt()
     (architecture.downloads / "debian").mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(dir=architecture.downloads) as folder:
         yield _Apt(architecture, Path(folder))

@@ -33,7 +33,7 @@ def write(build: Build, out: Path) -> Path:
 
     files = _build_layer(build)
     layer = add("layer.v1.tar+gzip", archives.gzip_reproducibly(files, 0 if build.fast else 6))
-    config = add("config.v1+json", _json(_config(build, _digest(files))))
+    config = add("config.v1+json", _json(image_config(build, _digest(files))))
     content = {"mediaType": f"{_MEDIA_TYPE}.manifest.v1+json", "config": config, "layers": [layer]}
     manifest = add("manifest.v1+json", _json({"schemaVersion": 2, **content}))
     tag = build.version.replace("+", "-")
@@ -70,7 +70,8 @@ def _build_layer(build: Build) -> bytes:
     return buffer.getvalue()
 
 
-def _config(build: Build, files_digest: str) -> dict[str, Any]:
+def image_config(build: Build, files_digest: str) -> dict[str, Any]:
+    """Return the image configuration, which the last stage of the Dockerfile repeats."""
     created = datetime.fromtimestamp(build.wall, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
     return {
         "created": created,
@@ -84,6 +85,14 @@ def _config(build: Build, files_digest: str) -> dict[str, Any]:
             "WorkingDir": "/data",
             "Volumes": {"/data": {}},
             "ExposedPorts": {port: {} for port in _PORTS},
+            # Docker's extension of the OCI format. Durations are in nanoseconds.
+            "Healthcheck": {
+                "Test": ["CMD", "/usr/bin/hearth", "health"],
+                "Interval": 30 * 10**9,
+                "Timeout": 15 * 10**9,
+                "StartPeriod": 300 * 10**9,
+                "Retries": 3,
+            },
             "Labels": {
                 "org.opencontainers.image.title": "Hearth",
                 "org.opencontainers.image.version": build.version,
