@@ -2,6 +2,7 @@
 # Installs the test programs that PyPI lacks: `test-deps.sh fast` for `make test`, and
 # `test-deps.sh slow` for all tests. System packages need root; the script never asks for it.
 # It names what it could not install, and still succeeds: the tests decide whether to skip or fail.
+# With --system-only as the second argument, it installs only system packages and needs no .venv.
 # shellcheck disable=SC2086
 set -u
 cd "$(dirname "$0")/.."
@@ -10,7 +11,7 @@ exec </dev/null
 tier=${1:-slow}
 case $tier in
 fast | slow) ;;
-*) echo "usage: $0 [fast|slow]" >&2 && exit 2 ;;
+*) echo "usage: $0 [fast|slow] [--system-only]" >&2 && exit 2 ;;
 esac
 root=$PWD
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/hearth
@@ -107,6 +108,7 @@ if [ -n "$missing" ] && [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null; the
     find_missing
 fi
 [ -z "$missing" ] || echo "test-deps: these system packages are missing:$missing"
+[ "${2:-}" != --system-only ] || exit 0
 
 # Programs that need no root
 

@@ -1,0 +1,120 @@
+"""The container files and the release workflow match the product, and `make dist` adapts."""
+
+import json
+import re
+from importlib import import_module
+from pathlib import Path
+from typing import Any
+
+import pytest
+import yaml
+
+from hearth import __version__
+from hearth.cli import main
+from hearth.config import SECTIONS, env_var_name, load
+from tests.support.paths import ROOT
+
+PACKAGING = ROOT / "packaging"
+
+
+@pytest.fixture(autouse=True)
+def release_package(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.syspath_prepend(PACKAGING)
+
+
+@pytest.fixture
+def image(tmp_path: Path) -> dict[str, Any]:
+    """Return the runtime configuration of the image that `make dist` builds."""
+    base = import_module("release.base")
+    build = base.Build(base.ARCHITECTURES["amd64"], __version__, 0, tmp_path, True)
+    return import_module("release.image").image_config(build, "")["config"]
+
+
+@pytest.fixture
+def service() -> dict[str, Any]:
+    return yaml.safe_load((PACKAGING / "compose.yaml").read_text())["services"]["hearth"]
+
+
+def health_options(image: dict[str, Any]) -> dict[str, str | int]:
+    """Return the health check's timing in Compose's notation."""
+    check = image["Healthcheck"]
+    durations = {"interval": "Interval", "timeout": "Timeout", "start_period": "StartPeriod"}
+    seconds = {name: f"{check[key] // 10**9}s" for name, key in durations.items()}
+    return {**seconds, "retries": check["Retries"]}
+
+
+def test_the_dockerfile_matches_the_released_image(image: dict[str, Any]) -> None:
+    text = (PACKAGING / "Dockerfile").read_text().replace("\\\n", "")
+    stage = dict(re.findall(r"^([A-Z]+) (.*)", text.rpartition("\nFROM ")[2], re.MULTILINE))
+    assert stage["USER"] == image["User"]
+    assert stage["WORKDIR"] == image["WorkingDir"]
+    assert stage["ENV"].split() == image["Env"]
+    assert stage["EXPOSE"].split() == [*image["ExposedPorts"]]
+    assert json.loads(stage["VOLUME"]) == [*image["Volumes"]]
+    assert json.loads(stage["ENTRYPOINT"]) == image["Entrypoint"]
+    assert json.loads(stage["CMD"]) == image["Cmd"]
+    flags, _, command = stage["HEALTHCHECK"].partition("CMD")
+    assert ["CMD", *json.loads(command)] == image["Healthcheck"]["Test"]
+    assert flags.split() == [
+        f"--{name.replace('_', '-')}={value}" for name, value in health_options(image).items()
+    ]
+
+
+def test_compose_matches_the_image(service: dict[str, Any], image: dict[str, Any]) -> None:
+    assert (PACKAGING / service["build"]["context"] / service["build"]["dockerfile"]).is_file()
+    assert service["healthcheck"] == {"test": image["Healthcheck"]["Test"], **health_options(image)}
+    assert service["healthcheck"]["test"][-1] in main.commands
+    config = load(environ=dict(entry.split("=") for entry in image["Env"]))
+    assert service["volumes"] == [f"data:{config.server.data}"]
+
+
+def test_compose_publishes_the_default_ports(service: dict[str, Any]) -> None:
+    setup = load(environ={}).setup
+    tcp = {f"{port}:{port}/tcp" for port in (setup.http_port, setup.https_port, setup.port)}
+    assert set(service["ports"]) == {*tcp, f"{setup.https_port}:{setup.https_port}/udp"}
+
+
+def test_compose_waits_for_a_shutdown_as_long_as_systemd(service: dict[str, Any]) -> None:
+    seconds = service["stop_grace_period"].removesuffix("s")
+    assert f"\nTimeoutStopSec={seconds}\n" in (PACKAGING / "hearth.service").read_text()
+
+
+@pytest.mark.parametrize(
+    "path", ["packaging/compose.yaml", "docs/install/docker.md", ".github/workflows/test.yml"]
+)
+def test_environment_variables_are_settings(path: str) -> None:
+    settings = {
+        env_var_name(name, key)
+        for name, section in SECTIONS.items()
+        for key in section.__struct_fields__
+    }
+    used = set(re.findall(r"HEARTH_\w+", (ROOT / path).read_text())) - {"HEARTH_SECTION_KEY"}
+    assert used
+    assert used <= settings
+
+
+def test_the_workflow_releases_every_architecture_with_an_update_url() -> None:
+    jobs = yaml.safe_load((ROOT / ".github/workflows/release.yml").read_text())["jobs"]
+    (step,) = (step for step in jobs["build"]["steps"] if "make dist" in step.get("run", ""))
+    assert f"ARCH='{' '.join(import_module('release.base').ARCHITECTURES)}'" in step["run"]
+    assert "github.repository" in step["env"]["RELEASE_URL"]
+
+
+@pytest.mark.parametrize("available", [[], ["amd64"], ["arm64"], ["amd64", "arm64"]])
+def test_a_missing_compiler_is_only_an_error_for_a_requested_architecture(
+    available: list[str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    base, targets = import_module("release.base"), import_module("release.targets")
+    for name in available:
+        for tool in ("gcc", "strip"):
+            (tmp_path / f"{base.ARCHITECTURES[name].triplet}-{tool}").touch(0o700)
+    monkeypatch.setenv("PATH", str(tmp_path))
+
+    selected, skipped = targets.select([], offline=True)
+
+    assert [architecture.name for architecture in selected] == available
+    assert skipped.keys() == base.ARCHITECTURES.keys() - available
+    for name, reason in skipped.items():
+        assert "apt-get install gcc" in reason
+        with pytest.raises(base.BuildError, match="apt-get install gcc"):
+            targets.select([name], offline=True)
