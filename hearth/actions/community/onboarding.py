@@ -245,5 +245,5 @@ def _role_problems(
                 elif caller is not None and not outranks(snapshot, caller, role):
                     yield path, "ROLE_TOO_HIGH", f"{role.name} is not below your highest role."
                 elif role_id not in assignable:
-                    text = f"{role.name} has permissions of moderators, so nobody can choose it."
+                    text = f"{role.name} has moderator permissions, so it cannot be an option."
                     yield path, "ROLE_TOO_POWERFUL", text

@@ -23,7 +23,7 @@ VANITY_URL_FEATURE = "VANITY_URL"
 _CODE_TAKEN = (
     ("code",),
     "VANITY_CODE_TAKEN",
-    "Another community has this address. Choose another one.",
+    "Another community has this URL. Choose another one.",
 )
 
 

@@ -92,9 +92,7 @@ async def delete_with_undo(
 
 
 async def channels_active_since(scope: GuildScope, oldest: int) -> list[int]:
-    """Return the channels and threads, including deleted ones, that may have IDs from `oldest`
-    on.
-    """
+    """Return the channels and threads, even deleted ones, that may have IDs from `oldest` on."""
     await catch_up(scope.runtime)  # Thread counters show which threads have recent messages.
     metadata, guild_id, snapshot = scope.runtime.metadata, scope.guild.id, scope.snapshot
     archived = await metadata.thread_ids(guild_id, sent_after=oldest - 1)

@@ -251,9 +251,9 @@ async def run_message_scheduler(runtime: Runtime) -> None:
                 recovered = True
             delay_s = 0 if await send_due_messages(runtime) else POLL_INTERVAL_S
         except ApiError as exc:  # The disk is full.
-            logger.warning("scheduled messages wait reason=%s", exc.error.text)
+            logger.warning("scheduled messages delayed reason=%s", exc.error.text)
         except Exception:
-            logger.exception("scheduled messages wait")
+            logger.exception("scheduled messages delayed")
         await asyncio.sleep(delay_s)
 
 
@@ -290,7 +290,7 @@ async def _try_send(runtime: Runtime, message: ScheduledMessage) -> SendOutcome:
             return SendOutcome(message.id, error_code=error.code, error=exc.body["message"])
         wait_ms = int(1000 * float(exc.extra.get("retry_after", 0))) or RETRY_DELAY_MS
         if error is not SLOWMODE:
-            logger.warning("scheduled message waits reason=%s", error.text)
+            logger.warning("scheduled message delayed reason=%s", error.text)
         return SendOutcome(message.id, again_at_ms=runtime.wall_ms() + wait_ms)
     except Exception:
         # One failure must not block other users' messages.
@@ -350,9 +350,7 @@ async def post_scheduled(scope: MessageScope, body: ScheduledMessage) -> None:
 
 
 def _without_silent_prefix(content: str) -> str:
-    """Return a string without a leading "@silent", which stays editable until the message is
-    due.
-    """
+    """Strip a leading "@silent", which stays editable until the message is due."""
     return re.sub(r"^@silent(?:\s+|$)", "", content)
 
 

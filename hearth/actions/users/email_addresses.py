@@ -192,6 +192,6 @@ def mark_confirmed(
 
 def email_disabled_error(field: str) -> ApiError:
     """Return the error for a request that needs email, on a server without it."""
-    message = "This server sends no e-mail; ask the operator for `hearth admin user reset`."
+    message = "This server sends no email; ask the operator for `hearth admin user reset`."
     leaf = {"code": "NOT_SUPPORTED_YET", "message": message}
     return ApiError(FEATURE_DISABLED, {"errors": {field: {"_errors": [leaf]}}})

@@ -103,9 +103,9 @@ async def run_email_queue(runtime: Runtime) -> None:
         try:
             await send_due_emails(runtime)
         except ApiError as exc:  # The disk is full.
-            logger.warning("letters wait reason=%s", exc.error.text)
+            logger.warning("email delivery delayed reason=%s", exc.error.text)
         except Exception:
-            logger.exception("letters not sent")
+            logger.exception("email delivery failed")
         try:
             async with asyncio.timeout(POLL_INTERVAL_S):
                 await waiting.wait()
@@ -131,7 +131,7 @@ async def _send_email(runtime: Runtime, row: QueuedEmail) -> bool:
         return False
     payload = unseal(runtime.settings.key, f"letter {row.id}", row.content)
     if mailer is None or payload is None or row.expires_at_ms <= runtime.wall_ms():
-        logger.warning("letter expired id=%d tries=%d", row.id, row.tries)
+        logger.warning("email expired id=%d tries=%d", row.id, row.tries)
         await runtime.write([], [row])
         return False
     email = msgspec.json.decode(payload, type=OutgoingEmail)

@@ -40,7 +40,7 @@ async def flush_last_seen(runtime: Runtime) -> None:
                 [LastSeen(user_id=user_id, day=day) for user_id in batch], []
             )
         except (StorageFullError, DatabaseUnavailableError):
-            logger.warning("visits not saved yet count=%d", len(pending) - start)
+            logger.warning("last-seen times not saved yet count=%d", len(pending) - start)
             return
         activity.visitors.difference_update(batch)
     # Emptying a set does not shrink its allocation.

@@ -180,7 +180,7 @@ async def _announce(runtime: Runtime, guild_id: int) -> None:
     except ApiError:
         pass  # The guild was deleted, or the database is unavailable.
     except Exception:
-        logger.exception("presences not shown guild=%d", guild_id)
+        logger.exception("presences not published guild=%d", guild_id)
 
 
 async def _load_audiences(

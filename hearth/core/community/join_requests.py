@@ -108,9 +108,7 @@ class FieldAnswerForm(Struct, kw_only=True):
 
 @wire_name("Application")
 class JoinRequestForm(Struct, kw_only=True):
-    """Request body for submit_join_request: an answer for each field of the form in this
-    `version`.
-    """
+    """Request body for submit_join_request: one answer per field of this form `version`."""
 
     version: Annotated[str, Meta(max_length=40)] | None = None
     form_fields: Annotated[list[FieldAnswerForm], Meta(max_length=6)]

@@ -37,9 +37,7 @@ _FALLBACK_CHANNEL_TYPES: Mapping[int, int] = {
 
 
 def serialize_guild(snapshot: Snapshot, is_visible: Callable[[Channel], bool]) -> TemplateGuild:
-    """Return a guild without its users, bots, images, and the channels that `is_visible`
-    rejects.
-    """
+    """Return a guild without users, bots, images, or channels that `is_visible` rejects."""
     guild = snapshot.required_guild
     roles = [item for item in snapshot.roles.values() if not item.managed]
     roles.sort(key=lambda item: (item.id != guild.id, role_rank(item)))

@@ -1,13 +1,13 @@
-"""The stored form of a message, and the checksum that proves it undamaged.
+"""The stored form of a message, and the checksum that detects corruption.
 
 A record is one version byte (1), then a msgpack array of the message's fields. The message log
 keeps it behind a checksum:
 
-    1 byte    2, the mark of a record with a checksum
-    4 bytes   CRC-32 of the key and the record, the highest byte first
+    1 byte    2, which marks a checksummed record
+    4 bytes   CRC-32 of the key and the record, big-endian
     …         the record
 
-Logs written before checksums existed hold bare records. Both forms are readable for ever: golden
+Logs written before checksums existed hold bare records. Both forms are readable forever: golden
 files under tests/unit/golden keep one of every form ever written.
 """
 

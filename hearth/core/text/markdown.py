@@ -127,9 +127,7 @@ class _Parser:
     def __init__(self, source: str, out: list[MarkdownToken], depth: int, *, quoted: bool) -> None:
         self._source, self._out, self._depth, self._quoted = source, out, depth, quoted
         self._dead_ends: dict[str, set[int]] = {}
-        """Memoizes the positions from which a delimiter never closes, which keeps parsing
-        linear.
-        """
+        """Positions from which a delimiter never closes, memoized to keep parsing linear."""
 
     def _nested(self, source: str, *, quoted: bool = False) -> "_Parser":
         return _Parser(source, self._out, self._depth + 1, quoted=quoted or self._quoted)

@@ -1,7 +1,7 @@
 """Splits text into words for search: messages and queries alike.
 
-- Letter case, width and accents do not count, nor the vowel marks of Arabic and Hebrew.
-- Characters that nobody sees do not count: soft hyphens, joiners, emoji variation selectors.
+- Case, width and accents are ignored, as are the vowel marks of Arabic and Hebrew.
+- Invisible characters are ignored: soft hyphens, joiners, emoji variation selectors.
 - Scripts without spaces between words (such as Chinese, Japanese and Thai) are split into single
   characters, and so are symbols such as emoji. A query then looks for them side by side.
 - So is Korean, which attaches particles to words. Its spaces count.

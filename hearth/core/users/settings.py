@@ -321,9 +321,7 @@ class BulkAckPut(Struct, kw_only=True):
 
 
 class RecentMentionsQuery(Struct, kw_only=True):
-    """Query parameters for list_recent_mentions: older than `before`, in one guild, and the
-    kinds.
-    """
+    """Query parameters for list_recent_mentions: a cursor, and filters by guild and kind."""
 
     before: Snowflake | None = None
     limit: Annotated[int, Meta(ge=1, le=100)] = 25

@@ -4,8 +4,8 @@
              "row"        the last row of the journal that the table knows
 
 READY has the newest ID of every channel. Without this table, each of them would cost a read from
-the disk. If the journal has another last row, an earlier version of Hearth has written to the log;
-the table is then made again.
+the disk. If the journal's last row differs, an earlier version of Hearth has written to the log;
+the table is then rebuilt.
 """
 
 import struct

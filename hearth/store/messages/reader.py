@@ -268,16 +268,16 @@ class ReadOnlyLog(LogReader):
         """Do nothing: this process writes no batches."""
 
     def put(self, entry: LogEntry) -> None:
-        raise RuntimeError("only the owner writes messages")
+        raise RuntimeError("only the leader writes messages")
 
     def require_space(self) -> None:
-        raise RuntimeError("only the owner writes messages")
+        raise RuntimeError("only the leader writes messages")
 
     def flush_soon(self) -> None:
         """Do nothing: this process writes no batches."""
 
     async def trim(self, before: int) -> int:
-        raise RuntimeError("only the owner writes messages")
+        raise RuntimeError("only the leader writes messages")
 
     async def purge(self, channel_id: int) -> int:
-        raise RuntimeError("only the owner writes messages")
+        raise RuntimeError("only the leader writes messages")

@@ -52,7 +52,7 @@ class UnknownLogFormatError(StorageOpenError):
 class LogTables:
     """The open LMDB environment of a message log.
 
-    messages    channel ID, message ID   the record behind its checksum (`core.record`)
+    messages    channel ID, message ID   the record behind its checksum (`core.messages.record`)
     journal     row number               the changes of one transaction
     nonces      nonce                    message ID, when it expires
     purged      channel ID               nothing; the channel's messages were deleted at once

@@ -86,7 +86,7 @@ class FtsIndex:
             except StorageOpenError as error:
                 if path is None:
                     raise
-                logger.warning("index made anew reason=%s", error)
+                logger.warning("index recreated reason=%s", error)
                 for suffix in ("", "-wal", "-shm"):
                     path.with_name(path.name + suffix).unlink(missing_ok=True)
                 return Database(SqliteEngine(path), tables.initialize, niceness=NICENESS)

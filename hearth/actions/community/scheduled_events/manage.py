@@ -276,7 +276,7 @@ def _with_status(event: ScheduledEvent, status: int, wall_ms: int) -> ScheduledE
         return finish_occurrence(event, wall_ms)
     if (event.status, status) == (SCHEDULED, CANCELED):
         return replace(event, status=CANCELED)
-    text = "A scheduled event can start or be cancelled, and an active one can be completed."
+    text = "A scheduled event can start or be canceled, and an active one can be completed."
     raise invalid_form((("status",), "GUILD_SCHEDULED_EVENT_INVALID_STATUS_TRANSITION", text))
 
 

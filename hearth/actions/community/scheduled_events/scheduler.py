@@ -41,9 +41,9 @@ async def run_event_scheduler(runtime: Runtime) -> None:
         try:
             await advance_events(runtime)
         except StorageFullError as error:
-            logger.warning("%s, scheduled events wait", error.reason)
+            logger.warning("%s, scheduled events delayed", error.reason)
         except Exception:
-            logger.exception("scheduled events wait")
+            logger.exception("scheduled events delayed")
 
 
 async def advance_events(runtime: Runtime) -> None:
@@ -53,7 +53,7 @@ async def advance_events(runtime: Runtime) -> None:
         try:
             await dispatch(runtime, OPERATIONS["advance_event"], SYSTEM, params)
         except ApiError as exc:
-            logger.warning("scheduled event waits id=%d reason=%s", event.id, exc.error.text)
+            logger.warning("scheduled event delayed id=%d reason=%s", event.id, exc.error.text)
         except Exception:
             logger.exception("scheduled event failed id=%d", event.id)
 

@@ -239,9 +239,9 @@ async def run_poll_expiry(runtime: Runtime) -> None:
         try:
             delay_s = await end_due_polls(runtime)
         except ApiError as exc:  # The disk is full.
-            logger.warning("polls wait reason=%s", exc.error.text)
+            logger.warning("poll expiry delayed reason=%s", exc.error.text)
         except Exception:
-            logger.exception("polls wait")
+            logger.exception("poll expiry delayed")
         await asyncio.sleep(delay_s)
 
 

@@ -176,7 +176,7 @@ class LinkUnfurler:
                 for file in (await self._update_message(message, previews, images)).attachments
             }
         except (ApiError, EntryNotFoundError) as error:
-            logger.debug("previews not shown message=%d reason=%s", message.id, error)
+            logger.debug("previews not attached message=%d reason=%s", message.id, error)
             used_ids = set[int]()
         await delete_files(runtime, [file for file in files if file.id not in used_ids])
 

@@ -53,7 +53,7 @@ async def require_other_login_method(runtime: Runtime, user_id: int, without: in
     working = {passkey.id for passkey in methods.passkeys if passkey.usable}
     working |= {identity.id for identity in methods.identities if identity.provider is not None}
     if not methods.password and not working - {str(without)}:
-        message = "This is the last way to log in. Set a password or add a passkey first."
+        message = "This is your only login method. Set a password or add a passkey first."
         raise invalid_form((("id",), "LAST_WAY_IN", message))
 
 

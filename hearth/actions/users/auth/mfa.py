@@ -135,7 +135,7 @@ async def regenerate_backup_codes(scope: HumanScope, body: BackupCodesForm) -> B
     if await runtime.metadata.second_factor(caller_id) is None:
         raise ApiError(MFA_NOT_ENABLED)
     if not body.regenerate:
-        message = "Codes are shown when they are made and never again: regenerate them."
+        message = "Backup codes are shown only once. To get new ones, regenerate them."
         raise invalid_form((("regenerate",), "CODES_NOT_KEPT", message))
     codes, rows = _generate_backup_codes(runtime, caller_id)
     await runtime.write(rows, await runtime.metadata.recovery_codes(caller_id))

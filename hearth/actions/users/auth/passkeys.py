@@ -254,10 +254,10 @@ def _require_relying_party(runtime: Runtime) -> RelyingParty:
 
 
 def _invalid_passkey_error() -> ApiError:
-    message = "The answer of the passkey is invalid. Begin again."
+    message = "The passkey response is invalid. Try again."
     return invalid_form((("credential",), "INVALID_PASSKEY", message))
 
 
 def _unknown_passkey_error() -> ApiError:
-    message = "This passkey was deleted, or belongs to another account. Choose another way."
+    message = "This passkey was deleted, or belongs to another account. Use another method."
     return invalid_form((("credential",), "UNKNOWN_PASSKEY", message))

@@ -133,6 +133,6 @@ async def flush_token_uses(runtime: Runtime) -> None:
         )
     except ConflictError:
         # A token was revoked meanwhile. The others will be used again soon.
-        logger.debug("uses not written count=%d", len(used))
+        logger.debug("session activity not saved count=%d", len(used))
     except StorageFullError as error:
-        logger.warning("%s, uses lost=%d", error.reason, len(used))
+        logger.warning("%s, session activity lost=%d", error.reason, len(used))

@@ -283,5 +283,5 @@ def _require_provider(runtime: Runtime, provider_id: str) -> SsoProvider:
 def _provider_error(provider_id: str, error: SsoProviderError) -> ApiError:
     """Log why a provider failed, and return an error. Only the operator learns the reason."""
     logger.warning("single sign-on failed provider=%s reason=%s", provider_id, error)
-    message = "The provider did not confirm the log-in. Try again, or tell the operator."
+    message = "The provider did not confirm the login. Try again, or tell the operator."
     return invalid_form((("provider",), "PROVIDER_FAILED", message))

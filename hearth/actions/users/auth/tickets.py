@@ -69,7 +69,7 @@ async def spend(runtime: Runtime, name: str, seconds: int) -> None:
 
 def invalid_ticket_error() -> ApiError:
     """Return the error for a ticket."""
-    message = "The ticket has expired, was used, or belongs to another request. Begin again."
+    message = "The ticket has expired, was used, or belongs to another request. Start over."
     return invalid_form((("ticket",), "INVALID_TICKET", message))
 
 

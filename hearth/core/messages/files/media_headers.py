@@ -94,9 +94,9 @@ def read_headers(read: ReadAt, size: int) -> MediaInfo:
             _parse_iso_media(read, size) if begin[4:8] == b"ftyp" else _parse_matroska(read, size)
         )
     except (struct.error, IndexError, OverflowError, ZeroDivisionError):
-        raise UnknownMediaError("it is broken") from None
+        raise UnknownMediaError("it is corrupt") from None
     if not state.tracks:
-        raise UnknownMediaError("nothing is in it")
+        raise UnknownMediaError("it is empty")
     sized = 0 < state.width <= MAX_SIDE and 0 < state.height <= MAX_SIDE
     return MediaInfo(
         content_type=("video/" if state.has_video else "audio/") + state.subtype,

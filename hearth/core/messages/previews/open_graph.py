@@ -153,9 +153,7 @@ def _decode_html(data: bytes, content_type: str) -> str:
 
 
 def _single_line(text: str, max_length: int) -> str:
-    """Return a string as one line without control characters, shortened to `max_length`
-    characters.
-    """
+    """Return a string as one line without control characters, truncated to `max_length`."""
     text = "".join(char for char in " ".join(text.split()) if char >= " " and char != "\x7f")
     return ellipsize(text, max_length)
 

@@ -19,7 +19,7 @@ class FetchStatusError(FetchError):
     """The server responded with a status other than 200."""
 
     def __init__(self, status: int) -> None:
-        super().__init__(f"The server answers with status {status}.")
+        super().__init__(f"The server responded with status {status}.")
         self.status = status
 
 

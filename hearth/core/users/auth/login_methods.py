@@ -96,9 +96,7 @@ class PasskeyUse(Struct, kw_only=True):
 
 
 class PasskeyCreate(Struct, kw_only=True):
-    """Request body for create_passkey: `password` in the first call, the other fields in the
-    second.
-    """
+    """Request body for create_passkey: `password` in the first call, the rest in the second."""
 
     password: CurrentPassword | UnsetType | None = UNSET
     name: PasskeyName | UnsetType = UNSET

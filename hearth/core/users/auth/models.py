@@ -317,9 +317,7 @@ def auth_session_object(token: Token, id_hash: str, used_at_ms: int) -> AuthSess
 
 
 class TotpEnable(Struct, kw_only=True):
-    """Request body for enable_totp: a secret in Base32 that the client created, and a code for
-    it.
-    """
+    """Request body for enable_totp: a client-generated Base32 secret and a code for it."""
 
     password: CurrentPassword
     secret: Annotated[str, Meta(max_length=128)] | UnsetType | None = UNSET
