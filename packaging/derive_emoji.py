@@ -60,7 +60,7 @@ def _format_entry(emoji: dict[str, Any], names: str | list[str] | None) -> str |
     if text is None or not names:
         return None
     called = [names] if isinstance(names, str) else names
-    # Flags are also called by the country's code alone, which stands between colons in times.
+    # Flags also go by their bare country code, which can appear between colons in a time.
     called = [name for name in called if len(name) > 2 or emoji["group"] != GROUPS["flags"]]
     tags: list[str] = emoji.get("tags", [])
     words = {word for tag in tags for word in tag.split()}

@@ -1,7 +1,7 @@
 """Measure Hearth against its goals and against other servers: `make bench`.
 
 run.py [--quick] [--year] [--rounds N] [SCENARIO …]   without names: all; --list shows the names
-run.py --note KEY TEXT                                explain what limits a figure that misses
+run.py --note KEY TEXT                                explain what limits a result that misses
 
 With --year, the server also holds a year of data, and the results are stored separately: their keys
 begin with "year.", also for --note.

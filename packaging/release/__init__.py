@@ -1,1 +1,1 @@
-"""Builds the files of a release. `__main__.py` has the steps, and decision 0068 the reasons."""
+"""Builds the release artifacts. `__main__.py` runs the steps."""

@@ -1,4 +1,4 @@
-"""Writes tar archives whose bytes depend on their content alone."""
+"""Writes reproducible tar archives."""
 
 import gzip
 import hashlib
@@ -14,7 +14,7 @@ import zstandard
 from release.base import Build
 
 _WINDOW_LOG = 25
-"""Unpacking needs 2 to this power of bytes of memory: 32 MiB."""
+"""Log2 of the zstd window size. Unpacking needs 32 MiB of memory."""
 
 
 class TarWriter:

@@ -1,4 +1,4 @@
-"""Writes the Debian package: the tree, the units for systemd, and the settings file."""
+"""Writes the Debian package: the tree, the systemd units and the config file."""
 
 import io
 import os
@@ -43,7 +43,7 @@ def write(build: Build, out: Path) -> Path:
         "data.tar.zst": data.getvalue(),
     }
     path = out / f"{build.stem}.deb"
-    with path.open("wb") as file:  # The format is that of ar.
+    with path.open("wb") as file:  # A .deb file is an ar archive.
         file.write(b"!<arch>\n")
         for name, content in members.items():
             head = f"{name:16}{build.wall:<12}{0:<6}{0:<6}{100644:<8}{len(content):<10}`\n"

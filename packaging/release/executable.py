@@ -23,7 +23,7 @@ def write(build: Build, out: Path) -> Path:
         path,
         TREE_ID=f'"{id}"',
         PAYLOAD_BYTES=len(payload),
-        TREE_MB=archive.file_bytes * 11 // 10**7,  # A tenth more, for partly filled blocks.
+        TREE_MB=archive.file_bytes * 11 // 10**7,  # Add 10% for partly filled blocks.
     )
     with path.open("ab") as file:
         file.write(payload + id.encode())

@@ -1,4 +1,4 @@
-"""Lists the software in the tree: a bill of materials in CycloneDX, and the texts of licenses."""
+"""Writes the CycloneDX software bill of materials (SBOM) and the license texts."""
 
 import json
 import re
@@ -34,7 +34,7 @@ link them again, are in packaging/release of Hearth's source archive.
 
 
 class SbomEntry(NamedTuple):
-    """A piece of software: its entry in the bill, and its license."""
+    """A component's SBOM entry and license."""
 
     component: dict[str, Any]
     heading: str
@@ -156,7 +156,7 @@ def _bundled_library(library: Path) -> dict[str, Any]:
 
 
 def _web_components() -> Iterator[dict[str, Any]]:
-    """Yield the client's own dependencies. Theirs serve types and servers, and are not bundled."""
+    """Yield the client's direct dependencies. Transitive ones are not bundled."""
     locked = json.loads((_WEB / "package-lock.json").read_text())["packages"]
     for name in sorted(locked[""]["dependencies"]):
         about = locked[f"node_modules/{name}"]

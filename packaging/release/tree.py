@@ -48,7 +48,7 @@ _UNUSED_IN_WHEELS = (
     *(f"**/*.{ending}" for ending in ("pyi", "pyx", "pxd", "pxi", "c", "h", "cpp")),
     # These files describe the installation, and differ between machines.
     *(f"*.dist-info/{name}" for name in ("RECORD", "INSTALLER", "REQUESTED", "uv_*.json")),
-    "PIL/_imagingtk.*",  # For windows on a desktop.
+    "PIL/_imagingtk.*",  # Desktop GUI support.
     "zstandard/_cffi.*",  # The same library once more, for PyPy.
 )
 
@@ -118,7 +118,7 @@ def _strip(build: Build, packages: Path) -> None:
 
 
 def _compile_bytecode(build: Build) -> None:
-    """Compile with the pinned Python, in one process: both keep the bytes the same."""
+    """Compile with the pinned Python in a single process, so that the output is reproducible."""
     tree = build.tree
     if build.architecture != native_architecture():
         tree = build.work / "native"

@@ -18,7 +18,7 @@ def unpacked_dir(architecture: Architecture) -> Path:
 
 
 def fetch(architecture: Architecture) -> None:
-    """Download the packages unless they are here. uv compares each one with its hash."""
+    """Download the packages unless they are cached. uv verifies their hashes."""
     if unpacked_dir(architecture).exists():
         return
     architecture.downloads.mkdir(parents=True, exist_ok=True)

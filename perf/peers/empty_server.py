@@ -1,4 +1,4 @@
-"""An aiohttp server with an empty handler, to compare HTTP requests with.
+"""An aiohttp server with an empty handler: the baseline for HTTP requests.
 
 empty_server.py PORT
 """

@@ -1,4 +1,4 @@
-"""Tools for every measurement: processes, CPU and memory, the load generator, and results."""
+"""The benchmark harness: processes, CPU and memory use, the load generator, and results."""
 
 from __future__ import annotations
 
@@ -39,9 +39,7 @@ class BenchmarkError(Exception):
 
 
 def compile_program(name: str) -> Path:
-    """Return the program made from perf/c/NAME.c and NAME/, and compile it if it is missing or
-    outdated.
-    """
+    """Compile perf/c/NAME.c and NAME/ if needed, and return the binary."""
     source, program = PERF / "c" / f"{name}.c", BUILD / name
     newest = max(each.stat().st_mtime for each in (source, *source.with_suffix("").glob("*.h")))
     if not program.exists() or program.stat().st_mtime < newest:
@@ -114,7 +112,7 @@ class PinnedProcess:
         self.pid = self.child.pid
 
     def line(self, seconds: float) -> str:
-        """Return the next printed line. Raise Failed after the timeout."""
+        """Return the next printed line. Raise BenchmarkError after the timeout."""
         assert self.child.stdout is not None
         ready, _, _ = select.select([self.child.stdout], [], [], seconds)
         text = self.child.stdout.readline() if ready else ""
@@ -209,7 +207,7 @@ class LoadGenerator(PinnedProcess):
         self.server = server
 
     def ask(self, command: str, within: float = 120, **values: object) -> dict[str, Any]:
-        """Send one command and return the answer. Raise Failed if it is not ok."""
+        """Send one command and return the answer. Raise BenchmarkError if it is not ok."""
         pairs = "".join(f" {key}={value}" for key, value in values.items())
         assert self.child.stdin is not None
         self.child.stdin.write(f"{command}{pairs}\n")
@@ -250,7 +248,7 @@ def evict_page_cache(place: Path) -> None:
         raise BenchmarkError(f"{left} bytes of {largest} stay in the page cache")
 
 
-# ---- figures ----
+# ---- results ----
 
 
 def median(values: list[float]) -> float:
@@ -298,7 +296,7 @@ def load_results() -> dict[str, Any]:
 
 
 def record(name: str, **fields: object) -> None:
-    """Store one figure and write RESULTS.md. An earlier note stays."""
+    """Store one result and write RESULTS.md. An earlier note stays."""
     rows = load_results()
     old = rows.get(name, {})
     rows[name] = {"note": old.get("note", ""), **fields}

@@ -1,8 +1,8 @@
-"""Hearth with a timer in its event loop that records pauses.
+"""Runs Hearth with a timer that records event loop stalls.
 
-Each line of standard input gets a line of JSON: the longest delay of the timer since the last line.
+For each line on standard input, it prints the longest stall since the previous line as JSON.
 
-watched.py DATA PORT
+instrumented_server.py DATA PORT
 """
 
 from __future__ import annotations

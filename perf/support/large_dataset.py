@@ -2,8 +2,8 @@
 
 Creating it takes minutes, so each size is made once and kept in a cache directory
 (`HEARTH_PERF_CACHE` or ~/.cache/hearth-perf). The data goes through the message log, the search
-index and the Directory, as in the server, but without a disk flush for each commit. All journal
-consumers are up to date, so a server that starts on the data has nothing to catch up.
+index and the metadata store, as in the server, but without a disk flush for each commit. All
+journal consumers are up to date, so a server that starts on the data has nothing to catch up.
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ BURST = 32
 """Consecutive messages of one channel, as in a conversation."""
 
 MESSAGES_PER_MENTION = 50
-"""One message in 50 mentions somebody."""
+"""One message in 50 mentions someone."""
 
 CHANNELS_READ = 10
 """Channels that each member has read."""

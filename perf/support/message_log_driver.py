@@ -1,6 +1,6 @@
 """Measures the message log against plain LMDB commits of the same bytes, and prints a line of JSON.
 
-log.py DIRECTORY ROUNDS COUNT
+message_log_driver.py DIRECTORY ROUNDS COUNT
 
 Each round alternates between COUNT plain transactions of one record and one journal row, COUNT
 single puts, and COUNT × 16 puts with 64 waiting. All go to one channel, with records of 200 bytes.

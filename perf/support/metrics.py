@@ -1,10 +1,10 @@
-"""The names of all figures, by key and in the order of RESULTS.md."""
+"""The names of all results, by key and in the order of RESULTS.md."""
 
 from typing import NamedTuple
 
 
 class MetricLabel(NamedTuple):
-    """A figure's columns in RESULTS.md. The unit × marks a ratio to the peer in `measure`."""
+    """A result's columns in RESULTS.md. The unit × marks a ratio to the peer in `measure`."""
 
     area: str
     scenario: str

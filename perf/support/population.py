@@ -1,4 +1,4 @@
-"""Running servers with many communities, friendships and private channels."""
+"""Running servers with many communities, friendships and DMs."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ MEMBERS, CHANNELS = 100, 5
 """Size of each community."""
 
 GUILDS, FRIENDS = 2, 4
-"""Communities and friends of each person. Friends have a private channel."""
+"""Communities and friends of each user. Friends have a DM."""
 
 ACCOUNTS_PER_SESSION = 10
 """One of this many accounts is online."""
@@ -48,7 +48,7 @@ CONCURRENCY = 300
 """Number of requests at the same time, over all servers."""
 
 TIMEOUT_S, LOGIN_S = 60, 0.03
-"""Timeout for a command of a load generator, and its increase for each log-in, in seconds."""
+"""Timeout for a command of a load generator, and its increase for each login, in seconds."""
 
 
 @dataclass
@@ -61,7 +61,7 @@ class SeededUser:
 
 
 def _population(accounts: int) -> tuple[list[SeededUser], list[Struct]]:
-    """Return people and their rows. The same number of accounts gives the same ties."""
+    """Return users and their rows. The result depends only on the number of accounts."""
     ids, wall_ms, chance = (
         SnowflakeGenerator(0),
         int(time.time() - 3600) * 1000,
@@ -103,7 +103,7 @@ async def _store(server: Server, rows: list[Struct]) -> None:
 
 
 def _fill(server: Server, accounts: int) -> list[SeededUser]:
-    """Create a server without a cluster, and fill it. Return the people who come online."""
+    """Create a server without a cluster, and fill it. Return the users who come online."""
     progress(f"  seeding {accounts} accounts")
     env = server.env
     server.env = {name: value for name, value in env.items() if "_CLUSTER_" not in name}
@@ -116,7 +116,7 @@ def _fill(server: Server, accounts: int) -> list[SeededUser]:
 
 
 class Population:
-    """The people who come online, and the servers at which they do."""
+    """The users who come online, and the servers at which they do."""
 
     def __init__(
         self, stack: ExitStack, gateway_nodes: Sequence[Server], people: list[SeededUser]
@@ -127,7 +127,7 @@ class Population:
         self._loads: dict[Server, LoadGenerator] = {}
 
     def enter(self) -> int:
-        """Log all people in, and return their number."""
+        """Log all users in, and return their number."""
         nodes = self.doors
         for place, node in enumerate(nodes):
             server: Any = node
@@ -199,7 +199,7 @@ def run_on_one_machine(accounts: int, workers: int) -> Generator[Population]:
 def run_in_cluster(
     accounts: int, gateway_nodes: int, workers: int
 ) -> Generator[tuple[Population, list[Node]]]:
-    """Run two nodes that can be the owner, and `gateway_nodes` nodes for people.
+    """Run two nodes that can be the leader, and `gateway_nodes` nodes for users.
 
     Yield all nodes too.
     """

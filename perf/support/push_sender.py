@@ -1,6 +1,6 @@
-"""Sends pushes and prints the CPU time of each in µs: `push_sender.py hearth|plain URL COUNT`.
+"""Prints the CPU time per push in µs: `push_sender.py hearth|plain URL COUNT`.
 
-`hearth` is the server's own way to push services. `plain` is a loop over pywebpush's `webpush`.
+`hearth` uses the server's push transport. `plain` is a loop over pywebpush's `webpush`.
 """
 
 import asyncio

@@ -26,7 +26,7 @@ class Sink(asyncio.Protocol):
     """One connection. Requests have a Content-Length."""
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        # uvloop's transports are no instances of asyncio.Transport.
+        # uvloop's transports are not instances of asyncio.Transport.
         self._transport = cast("asyncio.Transport", transport)
         self._data = b""
 

@@ -41,7 +41,7 @@ SCENARIOS: dict[str, Scenario] = {}
 
 
 def scenario(*keys: str) -> Callable[[Scenario], Scenario]:
-    """Register a scenario. Each of its figures has a name in `metrics.py`."""
+    """Register a scenario under its function's name. Each key needs a label in `metrics.py`."""
     for key in keys:
         assert key in METRICS, key
 

@@ -1,6 +1,6 @@
 """Creates a guild of any size on disk, for a server that starts on it.
 
-The data goes through the Directory port in a few large transactions. It equals that of real
+The data goes through the metadata store port in a few large transactions. It equals that of real
 operations, without 10,000 HTTP calls, password hashes and commits.
 """
 
@@ -62,7 +62,7 @@ class SeededGuild:
 def create_guild(
     data: Path, members: int, channels: int = 1, private: bool = False, age_s: int = 0
 ) -> SeededGuild:
-    """Create a guild with `members` people, an owner and an administrator bot.
+    """Create a guild with `members` users, an owner and an administrator bot.
 
     If `private` is set, only role i sees channel i, and member j has role j modulo `channels`. So
     each channel has members / channels listeners. Everything is `age_s` old. The guild is added to

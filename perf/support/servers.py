@@ -35,9 +35,7 @@ def _environment() -> dict[str, str]:
 
 
 def hearth(data: Path, **more: str) -> Server:
-    """Start Hearth with all features, raised rate limits and no saved session. `more` extends the
-    environment.
-    """
+    """Start Hearth with all features, raised rate limits and no saved sessions."""
     (data / "sessions").unlink(missing_ok=True)
     port = free_port()
     command = [str(Path(sys.executable).parent / "hearth"), "serve"]
@@ -60,7 +58,7 @@ def hearth_with_workers(data: Path, hosts: list[str], workers: int) -> Server:
 
 
 def instrumented(data: Path) -> Server:
-    """Start Hearth with a timer in its event loop (watched.py)."""
+    """Start Hearth with a timer that records event loop stalls."""
     (data / "sessions").unlink(missing_ok=True)
     port = free_port()
     with (BUILD / "hearth.log").open("ab") as log:
@@ -167,7 +165,7 @@ modules:
 def ejabberd(store: str = "sql") -> Server:
     """Start ejabberd with one archived room. `store` is `mnesia`, or `sql` for SQLite.
 
-    Only moderators are told about arrivals: otherwise 1,000 people cause half a million presences
+    Only moderators are told about arrivals: otherwise 1,000 users cause half a million presences
     before the measurement.
     """
     erl = shutil.which("erl")

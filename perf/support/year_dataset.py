@@ -1,4 +1,4 @@
-"""Creates a year of data: 200 people, a million messages and 10,000 files of 2 GB.
+"""Creates a year of data: 200 users, a million messages and 10,000 files of 2 GB.
 
 This takes three minutes, so the data is kept beside that of `large_dataset.py`. Messages, edits,
 deletions, reactions and pins go through the message log, and files through the blob store. The
@@ -82,7 +82,7 @@ CHUNK = 8_192
 class YearDataset:
     """The created data. Never start a server on `data`: `seed.prepare_directory` copies it.
 
-    `open` has the channels that everybody sees. `words` has the most frequent words first. `files`
+    `open` has the channels that everyone sees. `words` has the most frequent words first. `files`
     is the number of files, with `bytes` in total. The lines of `tokens` belong to `users`, and the
     first `STAFF` users see all channels.
     """
@@ -164,7 +164,7 @@ async def _generate(place: Path, people: int, messages: int, files: int, size: i
     return dataclasses.replace(made, messages=messages, files=len(found), bytes=size)
 
 
-# People and places
+# Users and channels
 
 
 def _create_entities(
@@ -175,7 +175,7 @@ def _create_entities(
     people: int,
     faces: list[Asset],
 ) -> tuple[list[Struct], YearDataset, list[ActiveChannel]]:
-    """Create people, channels and roles, and return them with the rooms to write in."""
+    """Create users, channels and roles, and return them with the rooms to write in."""
 
     def new() -> int:
         return ids.generate(wall_ms)
@@ -437,7 +437,7 @@ def _entries(
             burst = 1 + int(dice.expovariate(1 / 8))
         burst -= 1
         now_ms = began_ms + 1000 + int(i * step_ms)
-        # In each room a few people write most of the messages.
+        # In each room a few users write most of the messages.
         author = room.people[int(len(room.people) * dice.random() ** 2)]
         text = " ".join(dice.choices(words, cum_weights=weights, k=2 + int(dice.expovariate(0.09))))
         message = Message(

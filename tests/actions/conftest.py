@@ -1,4 +1,4 @@
-"""Fixtures for tests of operations: a small guild, in one Runtime and in two."""
+"""Fixtures for operation tests, which run once on the leader and once through a follower."""
 
 import asyncio
 from collections.abc import AsyncIterator, Iterator
@@ -14,7 +14,7 @@ from tests.support.services.postgres import shared_store
 
 @pytest.fixture(autouse=True, scope="module")
 def _cheap_hashes() -> Iterator[None]:
-    """Hash passwords with the fastest settings: these tests check log-in rules, not the hash."""
+    """Hash passwords with the fastest settings: these tests check login rules, not the hash."""
     hasher = PasswordHasher.from_parameters(CHEAPEST)
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(passwords, "_hasher", hasher)
@@ -49,7 +49,7 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Use PostgreSQL with one runtime only: the second one has no SQL of its own."""
+    """Skip the follower variant on PostgreSQL, because a follower runs no SQL of its own."""
     items[:] = [item for item in items if not _is_redundant(item)]
 
 
@@ -71,7 +71,7 @@ def engine(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> N
 
 @pytest.fixture(params=[1, 2], ids=["leader", "follower"])
 async def app(request: pytest.FixtureRequest) -> AsyncIterator[AppHarness]:
-    """Return a guild whose calls enter at its owner process, or at another process."""
+    """Return a guild whose calls enter at the leader or at a follower."""
     made = await AppHarness.build(request.param)
     yield made
     differences = await made.differences()

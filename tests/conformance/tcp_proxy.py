@@ -17,7 +17,7 @@ class TcpProxy:
 
     @property
     def url(self) -> str:
-        """The server's URL through the cable."""
+        """The server's URL through the proxy."""
         return f"http://127.0.0.1:{self.near}"
 
     async def __aenter__(self) -> Self:

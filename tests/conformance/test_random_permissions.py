@@ -1,7 +1,7 @@
 """Compares permissions in random guilds: `resolve_permissions`, discord.py and a second
 implementation.
 
-A failure prints the seed of its runtime. HEARTH_WORLD=<seed> runs only this runtime.
+A failure prints the seed of its guild. HEARTH_WORLD=<seed> runs only this guild.
 """
 
 import os
@@ -66,7 +66,7 @@ def test_every_documented_permission_has_its_bit():
     assert sum(BIT.values()) == ALL_PERMISSIONS == discord.Permissions.all().value
 
 
-# Runtimes, as payloads of the API
+# Guilds, as payloads of the API
 
 
 def some(rng: random.Random) -> int:
@@ -144,7 +144,7 @@ def until(hours: int | None) -> datetime | None:
 
 
 def to_snapshot(spec: GuildSpec) -> Snapshot:
-    """Return the runtime in Hearth's types."""
+    """Return the guild in Hearth's types."""
     snapshot = Snapshot(
         guild=Guild(id=GUILD_ID, name="g", owner_id=spec["owner"]),
         channels={
@@ -184,7 +184,7 @@ def to_snapshot(spec: GuildSpec) -> Snapshot:
 
 
 def to_discord_guild(spec: GuildSpec) -> discord.Guild:
-    """Return the runtime as discord.py caches it from GUILD_CREATE."""
+    """Return the guild as discord.py caches it from GUILD_CREATE."""
     state = ConnectionState(
         dispatch=lambda *_: None,
         handlers={},
@@ -351,7 +351,7 @@ class Case(NamedTuple):
     privileged: bool
     """Whether the member is the owner or an administrator."""
     private: bool
-    """Whether the channel is a private thread of other people."""
+    """Whether the channel is a private thread of other users."""
     overwritten: int
     """The permissions in overwrites for the member."""
 
@@ -449,7 +449,7 @@ def reasons(case: Case) -> Iterator[str]:
 
 
 def compare(spec: GuildSpec, seen: Counter[str]) -> None:
-    """Compare the three implementations in one runtime."""
+    """Compare the three implementations in one guild."""
     ours = to_snapshot(spec)
     theirs = to_discord_guild(spec)
     kinds = {x["id"]: x for x in spec["channels"] + spec["threads"]}
@@ -539,7 +539,7 @@ def compare_ranks(spec: GuildSpec) -> None:
 
 
 def seeds() -> list[str]:
-    """Return the runtimes: always the same, but new ones in each soak run."""
+    """Return the guilds: always the same, but new ones in each soak run."""
     one = os.environ.get("HEARTH_WORLD")
     if one is not None:
         return [one]

@@ -15,7 +15,7 @@ GUILD_COUNT = 24
 
 
 def vectors() -> list[dict[str, Any]]:
-    """Return runtimes in the API's form. Timeouts are in hours from now. `bits` has the results."""
+    """Return guilds in the API's format. Timeouts are in hours from now. `bits` has the results."""
     return [_vector(f"web-{number}") for number in range(GUILD_COUNT)]
 
 
@@ -60,7 +60,7 @@ def _vector(seed: str) -> dict[str, Any]:
 
 
 def text() -> str:
-    """Return the file, with one runtime per line."""
+    """Return the file's content, one guild per line."""
     return "[\n" + ",\n".join(json.dumps(each) for each in vectors()) + "\n]\n"
 
 

@@ -1,4 +1,4 @@
-"""Fixtures for browser tests: one shared browser, and a server with two people for each test."""
+"""Fixtures for browser tests: one shared browser, and a server with two users for each test."""
 
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from pathlib import Path
@@ -43,7 +43,7 @@ def server(tmp_path: Path, seeded_data: Path) -> Iterator[Server]:
 
 @pytest_asyncio.fixture(loop_scope="session")
 async def clients(server: Server) -> AsyncIterator[Callable[[str], Client]]:
-    """Return a function that makes an API client for a person. The clients close with the test."""
+    """Return a function that makes an API client for a user. The clients close with the test."""
     made: list[Client] = []
 
     def client(name: str) -> Client:

@@ -54,13 +54,13 @@ class GuildEnv:
         server.join(self.guild, self.bob.name)
 
     def create_user(self, name: str, password: str | None = None) -> Client:
-        """Create a person with a unique name."""
+        """Create a user with a unique name."""
         client = self.server.create_user(f"{name}{next(_names)}", password)
         self.clients.append(client)
         return client
 
     def member(self, name: str) -> Client:
-        """Create a person who is a member."""
+        """Create a user who is a member."""
         client = self.create_user(name)
         self.server.join(self.guild, client.name)
         return client
@@ -86,7 +86,7 @@ def password() -> str | None:
 
 @pytest.fixture
 async def guild_env(server: Server, password: str | None) -> AsyncIterator[GuildEnv]:
-    """Create a guild with two people."""
+    """Create a guild with two users."""
     made = GuildEnv(server, password)
     yield made
     for client in made.clients:
@@ -95,9 +95,7 @@ async def guild_env(server: Server, password: str | None) -> AsyncIterator[Guild
 
 @pytest.fixture
 async def gateway_env() -> AsyncIterator[GatewayEnv]:
-    """Create a guild of ann with bob and a bot, and a second guild with ann only. Cat is in no
-    guild.
-    """
+    """Create a guild with ann, bob and a bot, and a second one with only ann. Cat has none."""
     made = await GatewayEnv.build()
     for user_id in (ANN, BOB, CAT):
         await made.create_user(user_id)

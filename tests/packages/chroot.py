@@ -1,4 +1,4 @@
-"""Builds releases, and runs their programs in root directories that contain nothing else."""
+"""Builds releases, and runs them in an otherwise empty chroot."""
 
 import os
 import subprocess

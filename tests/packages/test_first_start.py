@@ -1,4 +1,4 @@
-"""From an empty root directory with only the executable to two people who talk over HTTPS."""
+"""From an empty root directory with only the executable to two users who talk over HTTPS."""
 
 import shutil
 from pathlib import Path
@@ -18,7 +18,7 @@ pytestmark = pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHR
 
 
 async def enter_call(person: WebUser, hertz: float) -> Speaker:
-    """Give a person a tone as their voice, and let them join the voice channel."""
+    """Give a user a tone as their voice, and let them join the voice channel."""
     speaker = Speaker(person.page)
     await speaker.page.evaluate(MEDIA, hertz)
     await speaker.join("Living room")

@@ -21,7 +21,7 @@ from tests.support.samples.images import decode_image, photograph
 
 
 def executable(release: Release, root: Chroot) -> ChrootServer:
-    """Copy the executable. Media runs in a process of its own."""
+    """Copy the executable. Media runs in a separate process."""
     shutil.copy(release.file(), root.folder / "hearth")
     root.variables["HEARTH_VOICE_PROCESSES"] = "1"
     return ChrootServer(root, ["/hearth", "serve"], "data")

@@ -61,7 +61,7 @@ def test_packets_are_encrypted_in_place(profile: SrtpProfile):
     assert sealed is not None
     assert len(sealed) == len(packet(1)) + profile.tag_bytes
     assert run(srtp_unprotect, into, sealed) == packet(1)
-    # Repeated and modified packets are refused.
+    # Repeated and modified packets are rejected.
     assert run(srtp_unprotect, into, sealed) is None
     other = run(srtp_protect, out, packet(2))
     assert other is not None

@@ -182,7 +182,7 @@ async def test_a_million_mutated_packets(rig: SfuRig, caplog: pytest.LogCaptureF
 
 
 def offers(count: int) -> None:
-    """Check that mutated offers are answered or refused."""
+    """Check that mutated offers are answered or rejected."""
     dice = random.Random(SEED)
     lines = [str(line) for line in OFFER.split("\r\n")]
     began = time.monotonic()

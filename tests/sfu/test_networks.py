@@ -196,7 +196,7 @@ async def test_a_hundred_participants_hear_the_loudest_and_see_chosen_cameras(ca
             assert sum(counts) <= len(loud) * 12
 
     await heard(range(8))
-    # Other people are louder now. Each slot keeps its SSRC.
+    # Other users are louder now. Each slot keeps its SSRC.
     await heard(range(4, 12))
     # A packet is dropped if newer packets of the slot's next speaker overtook it.
     assert all(each.bad <= (number % 3 == 0) * 4 for number, each in enumerate(listeners))

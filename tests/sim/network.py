@@ -1,4 +1,4 @@
-"""A network and clocks that exist in a simulation only: datagrams are late, lost, or cut off."""
+"""A simulated network and clocks, with delay, loss, partitions and drift."""
 
 import heapq
 import random
@@ -7,7 +7,7 @@ from itertools import count
 from typing import Any
 
 DRIFT = 0.05
-"""Clocks run faster or slower by up to this part."""
+"""The maximum fraction by which clocks run fast or slow."""
 
 
 class Network:
@@ -16,13 +16,13 @@ class Network:
     def __init__(self, seed: int, loss: float = 0.1) -> None:
         self.dice = random.Random(seed)
         self.loss = loss
-        """The part of all datagrams that is lost."""
+        """The fraction of datagrams that are lost."""
         self.late = 0.01 if loss else 0.0
-        """The part that arrives seconds later."""
+        """The fraction that arrive seconds late."""
         self.now = 0.0
         self.sent = 0
         self.sides: dict[object, int] = {}
-        """The part of the network in which each machine is. Parts do not reach each other."""
+        """The partition that each machine is in."""
         self._queue: list[tuple[float, int, Callable[..., None], tuple[Any, ...]]] = []
         self._serial = count()
 

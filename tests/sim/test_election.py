@@ -1,7 +1,7 @@
 """A hundred nodes with the product's code for membership, leases and commits.
 
-Clocks and the network between nodes are virtual. Owners commit to a real PostgreSQL and a real
-Cassandra, and the virtual clock stands still meanwhile. Unlike in the product, a former owner does
+Clocks and the network between nodes are virtual. Leaders commit to a real PostgreSQL and a real
+Cassandra, and the virtual clock stands still meanwhile. Unlike in the product, a former leader does
 not end: it keeps trying to commit. Outside `make soak`, there are thirty nodes.
 """
 
@@ -43,10 +43,10 @@ ADDRESSES = [NodeAddress("127.0.0.1", number) for number in range(size(30, 100))
 VOTERS = Voters(2, tuple(ADDRESSES[:5]))
 
 STEP_S = 0.5
-"""Virtual seconds between two commits of each owner."""
+"""Virtual seconds between two commits of each leader."""
 
 PATIENCE_S = 30.0
-"""Virtual seconds within which there must be an owner. Lost and late votes delay a takeover."""
+"""Virtual seconds within which there must be a leader. Lost and late votes delay a takeover."""
 
 
 class DelayedSlots:
@@ -94,7 +94,7 @@ class Process:
         ).open()
 
     def _is_new(self) -> bool:
-        """Return whether this process never was the owner. In the product, it would have ended."""
+        """Return whether this process never was the leader. In the product, it would have ended."""
         return all(writer.process is not self for writer in self.cluster.writers)
 
     def _changed(self, owner: Owner) -> None:
@@ -104,7 +104,7 @@ class Process:
 
 
 class Writer:
-    """The stores of one owner."""
+    """The stores of one leader."""
 
     def __init__(self, process: Process, epoch: int) -> None:
         self.process, self.cluster, self.epoch = process, process.cluster, epoch
@@ -151,7 +151,7 @@ class Writer:
 
 
 class Cluster:
-    """The nodes, their storage servers, and everything that owners have acknowledged."""
+    """The nodes, their storage servers, and everything that leaders have acknowledged."""
 
     def __init__(self, network: Network, real: asyncio.Runner, folder: Path) -> None:
         self.network, self.real, self.folder = network, real, folder
@@ -184,7 +184,7 @@ class Cluster:
             self.step()
 
     def owner(self, after: int = 0) -> Writer:
-        """Run until the owner has an epoch above `after`, and has acknowledged a message."""
+        """Run until the leader has an epoch above `after`, and has acknowledged a message."""
 
         def has_written() -> bool:
             newest = max(self.messages.values(), default=0)
@@ -238,7 +238,7 @@ def test_two_leaders_never_both_commit(cluster: Cluster) -> None:
     cluster.step()
     cluster.run_until(cluster.is_settled, SETTLE_S - STEP_S)
 
-    # The owner is cut off with a minority, and one of its messages arrives after the takeover.
+    # The leader is cut off with a minority, and one of its messages arrives after the takeover.
     first = cluster.owner()
     first.awake.clear()
     cluster.real.run(first.commit())
@@ -258,7 +258,7 @@ def test_two_leaders_never_both_commit(cluster: Cluster) -> None:
     cluster.run_until(cluster.is_settled, SETTLE_S)
     last = cluster.owner(after=second.epoch)
 
-    # The last owner began with an empty disk.
+    # The last leader began with an empty disk.
     stored = cluster.real.run(last.log.page(1, 10_000))
     assert {*map(int, stored)} >= cluster.messages.keys()
     assert late not in map(int, stored)

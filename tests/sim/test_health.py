@@ -1,4 +1,4 @@
-"""The health of a node: when another one should serve people instead."""
+"""The health of a node: when another one should serve users instead."""
 
 from itertools import count
 

@@ -1,4 +1,4 @@
-"""Leases on a virtual clock: whatever fails, no slot has two owners that both commit."""
+"""Leases on a virtual clock: whatever fails, no slot has two leaders that both commit."""
 
 from itertools import count
 
@@ -11,7 +11,7 @@ from tests.support.sizes import seeds
 
 SLOT = 7
 TEXT_S = 5.0
-"""Maximum pause of a slot after its owner was killed."""
+"""Maximum pause of a slot after its leader was killed."""
 
 
 class Database:
@@ -28,7 +28,7 @@ class Database:
             self.holder, self.epoch = holder, epoch + 1
 
     def release(self, epoch: int) -> None:
-        """Note that the owner gave the slot away."""
+        """Note that the leader gave the slot away."""
         if epoch == self.epoch:
             self.holder = 0
 
@@ -113,7 +113,7 @@ class Machine:
         self.later(max(0.001, self.clock.real(self.lease.wake_at) - self.network.now), self.renew)
 
     def watch(self) -> None:
-        """Read the row of the slot, and ask for the end of its owner's lease."""
+        """Read the row of the slot, and ask for the end of its leader's lease."""
         now, database = self.clock.now(), self.database
         if not database.away:
             if self.lease.voters.n < database.voters.n:
@@ -221,7 +221,7 @@ def test_no_slot_has_two_leaders(seed: int) -> None:
 @pytest.mark.parametrize("seed", seeds(3, 500))
 def test_a_killed_leader_is_replaced(seed: int) -> None:
     sim = Simulation(seed, 3 + seed % 4, loss=0.01)
-    sim.network.late = 0  # A request of the owner that arrives after its death delays the vote.
+    sim.network.late = 0  # A request of the leader that arrives after its death delays the vote.
     sim.run(30)
     assert len(sim.database.voters.addresses) >= 3
     while (owner := sim.owner()) is None:  # Lost datagrams can end a lease.
@@ -266,7 +266,7 @@ def test_a_voter_that_has_started_says_no() -> None:
 
 
 def test_the_first_vote_after_a_start_ends_no_lease_of_a_running_node() -> None:
-    """Otherwise, the owner would lose its lease when the next node restarts."""
+    """Otherwise, the leader would lose its lease when the next node restarts."""
     voter = Voter(voters(3).addresses[0], 0)
     renew, end = (Question(1, voters(3), wish, 5) for wish in (Wish.RENEW, Wish.END))
     assert not voter.answer(0.1, renew).yes
@@ -295,7 +295,7 @@ def test_late_votes_end_no_lease() -> None:
 
 
 def test_votes_for_a_former_life_renew_no_lease() -> None:
-    """They can arrive late, or be repeated by somebody who recorded them."""
+    """They can arrive late, or be repeated by someone who recorded them."""
     former, lease = (Lease(voters(3), 0, iter([holder]).__next__) for holder in (8, 9))
     asked, _ = former.tick(0), lease.tick(0)
     for to, each in asked:

@@ -1,4 +1,4 @@
-"""Runs the `hearth` command in a process of its own, as an operator does."""
+"""Runs the `hearth` command in a separate process, as an operator does."""
 
 import os
 import subprocess

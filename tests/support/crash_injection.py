@@ -1,4 +1,4 @@
-"""Kills a command of the tests just before one of its steps on the disk, chosen by its number."""
+"""Kills a command just before its Nth file system operation."""
 
 import os
 import signal

@@ -1,4 +1,4 @@
-"""Data directories of earlier versions, programs of other versions, and hashes of content."""
+"""Data directories and programs of other versions, for upgrade tests."""
 
 import gzip
 import hashlib
@@ -113,7 +113,7 @@ async def history(server: Server, lived: dict[str, Any]) -> list[str | bytes]:
 
 
 def blob_path(data: Path, file: bytes) -> Path:
-    """Return the place of a file in a data directory or a backup."""
+    """Return the path of a blob in a data directory or a backup."""
     name = hashlib.sha256(file).hexdigest()
     return data / "blobs" / name[:2] / name[2:4] / name
 

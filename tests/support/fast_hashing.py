@@ -1,4 +1,4 @@
-"""Passwords with the fastest hash. The normal one needs a tenth of a second of CPU time."""
+"""Fast password hashing for tests. The real settings take 0.1 s of CPU time."""
 
 from argon2 import PasswordHasher
 from argon2.profiles import CHEAPEST

@@ -25,7 +25,7 @@ from tests.support.paths import SITECUSTOMIZE_DIR
 
 _MAX_REQUEST_BYTES = 1 << 18
 _INT_BYTES = 8
-"""Format of the numbers on the pipe: a process ID or an exit code."""
+"""The size of a process ID or exit code on the pipe."""
 
 _LAZY_IMPORTS = "PIL.Image", "aiortc", "psycopg", "pywebpush", "redis.asyncio", "regex", "webauthn"
 """Large packages that many servers would import at first use."""

@@ -26,11 +26,10 @@ PASSWORD = "correct horse"
 ALL_INTENTS = 0x3FFFFFF & ~(1 << 17 | 1 << 18 | 1 << 19 | 1 << 22 | 1 << 23)
 START_TIMEOUT_S = 30.0
 STOP_TIMEOUT_S = 60.0
-"""Timeout for the end of a server, in seconds. Running requests alone can take ten."""
+"""Draining requests alone can take ten seconds."""
 WAIT_TIMEOUT_S = 20.0
 """Timeout for results that normally come at once, in seconds. It allows for a slow disk."""
 POLL_INTERVAL_S = 0.01
-"""Pause between two checks of a condition that sends no notification, in seconds."""
 
 
 def is_running(pid: int) -> bool:
@@ -42,7 +41,7 @@ def is_running(pid: int) -> bool:
 
 
 async def wait_until(check: Callable[[], object]) -> None:
-    """Run the event loop until a condition holds that sends no notification."""
+    """Poll until a condition holds."""
     turns = 0
     while not check():
         turns += 1
@@ -78,7 +77,7 @@ def reserve_port() -> int:
 
 
 class AdminError(Exception):
-    """The server refused an operation of the operator."""
+    """The server rejected an admin operation."""
 
 
 def _kill_leaked(process: fork_server.AnyProcess) -> None:
@@ -100,7 +99,7 @@ class Server:
         ours = {"HEARTH_LIMITS_SCALE": str(scale), "HEARTH_PREVIEWS_ENABLED": "false"}
         self.env = {**os.environ, **ours, **env}
         self.prefix: tuple[str, ...] = ()
-        """Words before the command, such as a wrapper program."""
+        """A command prefix, such as a wrapper program."""
         self.words: tuple[str, ...] = ()
         """Further options of the command."""
         self.passed: tuple[int, ...] = ()
@@ -115,9 +114,7 @@ class Server:
         return f"{self.scheme}://{self.host}:{self.port}"
 
     def start(self) -> Self:
-        """Start the server and wait until it accepts connections. The port stays the same after a
-        restart.
-        """
+        """Start the server and wait until it listens. A restart keeps the port."""
         if not self.port and not self.passed:
             self.port = reserve_port()
         words = ["serve", "--data", str(self.data), "--listen", f"{self.host}:{self.port}"]
@@ -153,7 +150,7 @@ class Server:
         return code
 
     def admin_call(self, operation: str, body: dict[str, Any] | None = None, **params: int) -> Any:
-        """Run an operation of the operator through the Unix socket. Raises Refusal."""
+        """Run an admin operation through the Unix socket. Raises `AdminError`."""
         call = {"operation": operation, "params": params, "body": body}
         reply = send_admin_request(self.data / "admin.sock", call)
         if "error" in reply:

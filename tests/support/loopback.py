@@ -1,4 +1,4 @@
-"""Keeps servers of tests on this machine: they look up no names and connect to no other host."""
+"""Restricts test servers to loopback: no DNS lookups, and no connections to other hosts."""
 
 import errno
 import socket

@@ -1,4 +1,4 @@
-"""A shelf in memory: the reference for other drivers, and the shelf of tests."""
+"""An in-memory `SharedCache`: the reference implementation for other drivers."""
 
 from collections import defaultdict
 from collections.abc import AsyncIterator, Callable, Sequence

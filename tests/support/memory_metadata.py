@@ -1,4 +1,4 @@
-"""Directories without rows, as copies of one database. Migrating each takes much longer."""
+"""Empty metadata stores, copied from one template because migrating is slow."""
 
 from functools import cache
 
@@ -25,5 +25,5 @@ class _TemplateCopy(SqliteEngine):
 
 
 async def memory_store() -> SqlMetadataStore:
-    """Open a directory without rows. It is lost after `close`."""
+    """Open an empty in-memory metadata store."""
     return await SqlMetadataStore.open_readonly(_TemplateCopy(None))

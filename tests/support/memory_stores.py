@@ -1,4 +1,4 @@
-"""The message log and the files in memory, for tests. The ports explain the methods."""
+"""In-memory implementations of `MessageLog` and `BlobStore`."""
 
 import asyncio
 import hashlib

@@ -15,7 +15,7 @@ PRESENT, VERIFIED, NEW_KEY = 0x01, 0x04, 0x40
 
 
 class Authenticator:
-    """A passkey, used on a page of `origin`. Passkeys that are synchronised count nothing."""
+    """A passkey, used on a page of `origin`. Synced passkeys have no signature counter."""
 
     def __init__(self, origin: str = "http://localhost", *, counts: bool = False) -> None:
         self.origin = origin

@@ -71,7 +71,7 @@ class SetupServer(Server):
             return ApiResponse(reply.status, reply.headers, await reply.text())
 
     async def choose(self, way: str, host: str) -> dict[str, Any]:
-        """Choose a way. Return its state once the server has succeeded or failed."""
+        """Choose a setup method. Return its state once the server has succeeded or failed."""
         answer = await self.ask(way=way, host=host)
         assert answer.status == 200, answer.body
 

@@ -1,4 +1,4 @@
-"""Stands in for PyAV in the packages: aiortc imports these names, and Hearth calls none of them."""
+"""A stub for PyAV: aiortc imports these names, but Hearth never calls them."""
 
 import sys
 from types import ModuleType

@@ -48,7 +48,7 @@ def _post(server: Server, channel_id: int, token: str) -> None:
 
 
 async def _open(address: str, path: str, token: str) -> list[str]:
-    """Return the addresses of the scripts that the channel needed."""
+    """Return the URLs of the scripts that the channel needed."""
     kept = [{"name": "hearth.token", "value": json.dumps(token)}]
     async with async_playwright() as playwright:
         browser = await playwright.chromium.launch(executable_path=CHROMIUM, args=CHROMIUM_ARGS)

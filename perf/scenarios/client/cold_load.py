@@ -1,4 +1,4 @@
-"""Measures how long a slow phone needs for a channel with an empty cache."""
+"""Measures how long a slow phone with an empty cache takes to open a channel."""
 
 from __future__ import annotations
 
@@ -32,9 +32,9 @@ WATERFALL_JS = """() => performance.getEntriesByType("resource").map((one) =>
 
 
 class ThrottlingProxy:
-    """A slow line between browser and server, as a proxy on this machine.
+    """A local proxy that simulates a slow network.
 
-    It also delays WebSockets and the start of each connection, which Chromium's emulation does not.
+    Unlike Chromium's emulation, it also delays WebSockets and connection setup.
     """
 
     def __init__(self, port: int) -> None:
@@ -83,7 +83,7 @@ class ThrottlingProxy:
 
 @scenario("load.cold")
 def cold(scale: Scale) -> list[Result]:
-    """Open a channel over a slow line with a slow processor, signed in and with an empty cache."""
+    """Open a channel on a slow network and CPU, logged in and with an empty cache."""
     made = seed_guild(50, 20)
     asyncio.run(write_messages(made.data, made.channels[0], made.users[0], 200))
     with servers.hearth(made.data) as server:

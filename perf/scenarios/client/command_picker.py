@@ -1,4 +1,4 @@
-"""Measures the picker of commands in a community with 100 bots of 100 commands each."""
+"""Measures the command picker in a guild with 100 bots of 100 commands each."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ INDEX_REQUEST_JS = """() => performance.getEntriesByType("resource")
 
 @scenario("picker.open", "picker.index", "picker.ready")
 def picker(scale: Scale) -> list[Result]:
-    """Open the picker as a member without special rights, and compare the size of READY."""
+    """Open the picker as an ordinary member, and compare the size of READY."""
     made = seed_guild(1)
     with servers.hearth(made.data) as running:
         return asyncio.run(_measure(Server(made.data, port=running.port), made, scale))

@@ -1,4 +1,4 @@
-"""Measures the scrolling of a long channel in a real browser, beside a blank page."""
+"""Measures scrolling through a long channel in a real browser, against a blank page."""
 
 from __future__ import annotations
 
@@ -70,12 +70,12 @@ BLANK_PAGE = """<body style="margin: 0">
 """A page without content that scrolls in the same way."""
 
 SLICE_S = 3
-"""The two pages take turns, because other programs disturb both."""
+"""The two pages alternate, so that background load affects both equally."""
 
 
 @scenario("scroll", "scroll.task")
 def scroll(scale: Scale) -> list[Result]:
-    """Scroll up through a channel, in turns with a blank page that counts its frames too."""
+    """Scroll up through a channel, alternately with a blank page that counts its frames too."""
     made = seed_guild(1)
     count = scale.of(MESSAGES, 1_000)
     asyncio.run(write_messages(made.data, made.channels[0], made.users[0], count))
@@ -132,7 +132,7 @@ async def _measure(scale: Scale, address: str, path: str, token: str) -> list[Re
 async def _round(
     browser: Browser, seconds: int, address: str, path: str, token: str
 ) -> tuple[dict[str, Any], dict[str, Any]]:
-    """Scroll a blank page and the client in turns; return what each of them did in all turns."""
+    """Scroll a blank page and the client alternately, and return the totals of each."""
     kept = [{"name": "hearth.token", "value": json.dumps(token)}]
     state: Any = {"origins": [{"origin": address, "localStorage": kept}]}
     size: Any = {"width": 1440, "height": 900}

@@ -1,4 +1,4 @@
-"""Measures the pause of text in a browser whose own node fails, behind HAProxy."""
+"""Measures the chat downtime for a browser whose node fails, behind HAProxy."""
 
 from __future__ import annotations
 
@@ -27,12 +27,12 @@ FAILURES: dict[str, tuple[bool, Outage]] = {
     for whose in ("other", "owner")
     for outage in ("kill", "freeze", "cut")
 }
-"""Whether the browser's node is the owner, and how it fails."""
+"""Whether the browser's node is the leader, and how it fails."""
 
 GOAL_S = 5
 
 WARMUP_S = 4.0
-"""Time before a failure. A node that has just started does not vote for so long."""
+"""Delay before a failure. A freshly started node does not vote for this long."""
 
 POST_INTERVAL_S = 0.1
 
@@ -55,7 +55,7 @@ _numbers = count()
 
 
 async def _connect_via(browser: Browser, proxy: Proxy, node: Node, others: list[Node]) -> Speaker:
-    """Return a person whose gateway connection leads to `node`."""
+    """Return a user whose gateway connection leads to `node`."""
     while True:
         cat = await Speaker.come(
             browser, node, "cat", 440, TRACK_GAP_JS, url=proxy.url, ignore_https_errors=True
@@ -72,7 +72,7 @@ async def _write(ann: Client, path: str) -> None:
 
 
 async def _pauses_s(cat: Speaker, ann: Client, node: Node, outage: Outage) -> tuple[float, float]:
-    """Return the longest time without a new message, and the time that an own message takes."""
+    """Return the longest gap between incoming messages, and the time to send one."""
     path = f"/channels/{cat.page.url.rpartition('/')[2]}/messages"
     writing, text = asyncio.create_task(_write(ann, path)), f"mine{next(_numbers)}"
     try:
@@ -119,7 +119,7 @@ async def _measure(nodes: list[Node], proxy: Proxy) -> list[Result]:
 
 @scenario(*FAILURES)
 def ownpause(scale: Scale) -> list[Result]:
-    """Take away the node that a browser is connected to, once in each way."""
+    """Fail the node that a browser is connected to, once per failure mode."""
     with ExitStack() as stack:
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
         s3 = S3Server(folder)

@@ -1,4 +1,4 @@
-"""Measures three nodes: the pause of text after a failure, and the CPU time of each process."""
+"""Measures a three-node cluster: chat downtime on failover, and CPU time per process."""
 
 from __future__ import annotations
 
@@ -32,15 +32,15 @@ FAILURES: dict[str, tuple[Outage, int]] = {
     "outage.stop": ("stop", 0),
     "outage.other": ("freeze", 1),
 }
-"""The kind of each failure, and its node, counted from the owner."""
+"""The kind of each failure, and its node, counted from the leader."""
 
 GOAL_S = 5
 
 OUTAGE_S = 5.5
-"""Duration of the failure of a node that is not the owner, in seconds."""
+"""Duration of the failure of a node that is not the leader, in seconds."""
 
 CONCURRENCY = 16
-"""Number of people who send requests at the same time."""
+"""Number of users who send requests concurrently."""
 
 WORKERS = 4
 """Number of workers on the other two nodes, to measure the cost of further ones."""
@@ -99,7 +99,7 @@ def outage(scale: Scale) -> list[Result]:
 
 
 class CpuBenchmark:
-    """People at the second node, while the first one is the owner."""
+    """Users at the second node, while the first one is the leader."""
 
     def __init__(self, nodes: list[Node], scale: Scale) -> None:
         self.nodes, self.scale = nodes, scale
@@ -122,7 +122,7 @@ class CpuBenchmark:
                 assert (await who.call("PUT", path)).status == 204
 
     def pids(self) -> tuple[int, int]:
-        """Return the processes of the owner and of the people's worker."""
+        """Return the processes of the leader and of the users' worker."""
         assert self.nodes[1].process is not None
         _, *started = descendants(self.nodes[1].process.pid)
         return self.nodes[0].member(), next(pid for pid in started if pid != self.nodes[1].member())
@@ -147,7 +147,7 @@ class CpuBenchmark:
         await (await who.connect()).close()
 
     async def cpu_us(self, workload: Workload, people: list[Client], times: int) -> list[Values]:
-        """Return the CPU time for one deed by round: of the owner, and of the people's worker."""
+        """Return the CPU time per operation in each round, for the leader and the users' worker."""
 
         async def repeat(who: Client) -> None:
             for _ in range(self.scale.of(times, 10)):
@@ -165,7 +165,7 @@ class CpuBenchmark:
     async def heard(
         self, workload: Workload, people: list[Client], times: int, each: int
     ) -> list[Values]:
-        """Return `cpu_us` while `each` people listen on each of the other two nodes."""
+        """Return `cpu_us` while `each` users listen on each of the other two nodes."""
         async with AsyncExitStack() as stack:
             for node in self.nodes[1:] * each:
                 who = self.guild_env.member("dan")
@@ -174,7 +174,7 @@ class CpuBenchmark:
             return await self.cpu_us(workload, people, times)
 
     async def further_us(self) -> Values:
-        """Return what one more worker with listeners adds to the owner's time for a message."""
+        """Return what one more worker with listeners adds to the leader's time for a message."""
         alone = self.post, self.people[:1], 100, 5 * WORKERS
         few, _ = await self.heard(*alone)
         await self.people[0].close()

@@ -1,4 +1,4 @@
-"""Measures how much work a second node with the role `jobs` takes from the owner's machine."""
+"""Measures how much load a second node with the `jobs` role takes off the leader."""
 
 from __future__ import annotations
 
@@ -23,24 +23,24 @@ MESSAGES = 10_000
 """Number of messages that each search finds."""
 
 USERS = 64
-"""Number of people who cause jobs at the same time."""
+"""Number of users who cause jobs at the same time."""
 
 JOBS_PER_USER = {"search": 4, "preview": 1, "push": 6}
-"""Jobs of each person in a round. A person can get 60 notifications in a minute."""
+"""Jobs of each user in a round. A user can get 60 notifications in a minute."""
 
 PREVIEW_TIMEOUT_S = 30.0
 """Timeout for the next preview."""
 
 
 class JobBenchmark:
-    """People at the third node. Of the other two, one is the owner, and one can help."""
+    """Users at the third node. Of the other two, one is the leader, and one can help."""
 
     def __init__(self, nodes: list[Node], scale: Scale) -> None:
         self.nodes, self.scale = nodes, scale
         self.guild_env = GuildEnv(nodes[2])
         self.people = [self.guild_env.member("cat") for _ in range(scale.of(USERS, 4))]
         self.away = {each: self.guild_env.create_user("dan") for each in self.people}
-        """The people with devices. They are no members, so messages cause no notifications."""
+        """The users with devices. They are not members, so messages cause no notifications."""
         self.service, self._pages = PushService(), count()
         self._previews: set[str] = set()
         """The messages whose preview bob has got."""
@@ -50,7 +50,7 @@ class JobBenchmark:
 
     async def _page(self, request: web.Request) -> web.Response:
         if request.match_info["name"] == "cat.png":
-            # Other bytes behind the end make it another file for each page.
+            # Trailing bytes give each page a distinct file.
             return web.Response(body=self._image + b"%d" % next(self._pages))
         tags = "<title>Cats</title><meta property=og:image content=cat.png>"
         return web.Response(text=tags, content_type="text/html")
@@ -84,7 +84,7 @@ class JobBenchmark:
         assert sent["result"] == "sent", sent
 
     async def cpu_ms(self, job: str) -> float:
-        """Return the CPU time of all processes on the owner's machine for one job."""
+        """Return the CPU time of all processes on the leader's machine for one job."""
         deed: Workload = getattr(self, job)
 
         async def repeat(who: Client) -> None:

@@ -1,4 +1,4 @@
-"""Measures servers with many communities: CPU time, and the pause when the owner is killed."""
+"""Measures servers with many guilds: CPU time, and the downtime when the leader is killed."""
 
 from __future__ import annotations
 
@@ -26,17 +26,17 @@ from tests.support.harness import Client, Server, wait_until
 PARTS = "login", "posts", "pages", "pause", "stop", "lost"
 
 POST_INTERVAL_S = 200
-"""Time between two messages of a person who is online, in seconds."""
+"""Time between two messages of a user who is online, in seconds."""
 
 SAMPLED_USERS = 40
-"""Number of people whose messages count only once their own session has them."""
+"""Number of users whose messages count only once their own session has them."""
 
 WARMUP_S = 12.0
 """Time in which a node that has started gets its vote and all messages, in seconds."""
 
 
 async def _pause_s(population: Population, fail: Callable[[], object], seconds: float) -> float:
-    """Let people write in all communities during a failure; return the longest wait of anybody."""
+    """Post in all guilds during a failure, and return the longest wait of any user."""
     chance, waits = random.Random(1), [0.0]
 
     def visitor(who: SeededUser) -> tuple[Client, int, list[Server]]:
@@ -70,7 +70,7 @@ async def _pause_s(population: Population, fail: Callable[[], object], seconds: 
                 await asyncio.sleep(began + number / rate - time.monotonic())
         for task in listening:
             task.cancel()
-    # On one machine, the owner has a quarter of the sessions itself.
+    # On one machine, the leader has a quarter of the sessions itself.
     lost = sum(listener.sessions != [listener.session] for listener in listeners)
     if lost > (0 if len(population.doors) > 1 else SAMPLED_USERS // 2):
         raise BenchmarkError(f"{lost} of {SAMPLED_USERS} watched sessions were lost")
@@ -79,7 +79,7 @@ async def _pause_s(population: Population, fail: Callable[[], object], seconds: 
 
 
 def _cpu_ms(nodes: list[Node], work: Callable[[], int], rounds: int) -> str:
-    """Return the CPU time for a unit of `work`: of the owner, and of the workers with people."""
+    """Return the CPU time for a unit of `work`: of the leader, and of the workers with users."""
     pid = asyncio.run(wait_for_leader(nodes[:2])).member()
     gateway_nodes = [(each.process.pid, each.member()) for each in nodes[2:] if each.process]
 

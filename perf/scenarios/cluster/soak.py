@@ -1,4 +1,4 @@
-"""Records the results of the cluster's long tests, and of its simulation."""
+"""Records the results of the cluster's soak tests and simulation."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ def _values(output: str, name: str) -> list[float]:
 
 @scenario("failures.text", "failures.voice", "failures.sessions")
 def failures(scale: Scale) -> list[Result]:
-    """A run that loses, doubles or reorders a message has no figures."""
+    """A run that loses, duplicates or reorders a message has no result."""
     runs = scale.of(SEEDS, 3)
     output = _run_soak_test(
         "tests/integration/cluster/test_chaos.py::test_random_failures",
@@ -80,7 +80,7 @@ def _settling_s(cluster: Cluster) -> float:
 
 @scenario("settling")
 def settling(scale: Scale) -> list[Result]:
-    """Each seed gives its longest time: after the start, three crashes, and a healed split."""
+    """Report each seed's slowest convergence: after startup, three crashes and a partition."""
     longest: list[float] = []
     for seed in range(scale.of(20, 1)):
         cluster = Cluster(seed, NODES)

@@ -1,8 +1,8 @@
-"""Measures the pause of writing when a standby of PostgreSQL or a replica of Redis takes over.
+"""Measures write downtime when a PostgreSQL standby or a Redis replica takes over.
 
-The primary fails, and its port answers nothing from then on. The other server is promoted a second
-later, when Hearth has tried it in vain. Times count from the failure. A primary of
-PostgreSQL can also hang: its connections then stay open.
+The primary fails, and its port stops responding. The standby is promoted a second later, after
+Hearth has already tried it. Times count from the failure. A PostgreSQL primary can also hang with
+its connections open.
 """
 
 from __future__ import annotations
@@ -67,7 +67,7 @@ def server_pauses(*, hangs: bool = False) -> tuple[float, float]:
 
 
 def cluster_pause(*, hangs: bool = False) -> float:
-    """Return the seconds without changes if the owner of three nodes fails with the primary."""
+    """Return the seconds without changes if the leader of three nodes fails with the primary."""
 
     async def pause(crowd: ClusterGuild) -> float:
         traffic = await crowd.traffic()

@@ -1,4 +1,4 @@
-"""Measures the pause of text when the owner among the workers of one machine is killed."""
+"""Measures the chat downtime when the leader among one machine's workers is killed."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ async def _pause_s(guild_env: GuildEnv) -> float:
 
 @scenario("successor")
 def successor(scale: Scale) -> list[Result]:
-    """Kill the owner of three workers, on a new server in each round."""
+    """Kill the leader of three workers, on a new server in each round."""
     times: list[float] = []
     for _ in range(scale.rounds):
         with tempfile.TemporaryDirectory() as folder:

@@ -1,5 +1,6 @@
-"""Prints the time in ns to encode one 950-byte event, in both encodings: `python
-perf/scenarios/gateway/codec.py`.
+"""Prints the nanoseconds to encode one 950-byte event, in both encodings.
+
+Run it with `python perf/scenarios/gateway/codec.py`.
 """
 
 import timeit

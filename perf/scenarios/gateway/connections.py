@@ -1,4 +1,4 @@
-"""Measures how many people one machine holds with several workers."""
+"""Measures how many connected users one machine supports with several workers."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ WORKERS = 6
 """Workers and load generators. Each process may open 20,000 files on many machines."""
 
 CONCURRENT_LOGINS = 512
-"""Log-ins that each load generator has in progress."""
+"""Logins that each load generator has in progress."""
 
 KEYS = ("crowd", "crowd.memory", "crowd.message")
 
@@ -55,9 +55,9 @@ def crowd(scale: Scale) -> list[Result]:
 
 
 def _round(made: seed.SeededGuild, people: int) -> tuple[float, float, float, float]:
-    """Let everybody log in at a new server, then send messages to all of them.
+    """Let everyone log in at a new server, then send messages to all of them.
 
-    Return the seconds until all are in, the CPU milliseconds of a log-in, the megabytes of memory,
+    Return the seconds until all are in, the CPU milliseconds of a login, the megabytes of memory,
     and the seconds of a message.
     """
     hosts = [f"127.0.0.{number}" for number in range(1, WORKERS + 1)]
@@ -89,7 +89,7 @@ def _round(made: seed.SeededGuild, people: int) -> tuple[float, float, float, fl
 
 
 def _measure_broadcast(loads: list[LoadGenerator], made: seed.SeededGuild, share: int) -> float:
-    """Send one message, and return the seconds until everybody has it."""
+    """Send one message, and return the seconds until everyone has it."""
     server = loads[0].server
     chat = http.client.HTTPConnection(server.host, server.port)
     headers = {"Authorization": made.owner_token, "Content-Type": "application/json"}

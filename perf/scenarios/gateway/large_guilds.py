@@ -91,7 +91,7 @@ def load_session(server: Server, made: seed.SeededGuild, token: str, bot: bool) 
 
 
 def max_loop_stall_ms(server: Server, what: Callable[[], object]) -> float:
-    """Return the longest pause of the event loop in ms while `what` runs."""
+    """Return the longest event loop stall in ms while `what` runs."""
     assert server.child.stdin is not None
     late: list[float] = []
     for act in (None, what):
@@ -104,7 +104,7 @@ def max_loop_stall_ms(server: Server, what: Callable[[], object]) -> float:
 
 @scenario("ready.bot", "ready.user", "ready.pause")
 def ready(scale: Scale) -> list[Result]:
-    """Log in a bot with all intents, and a person, to a guild in memory."""
+    """Log in a bot with all intents, and a user, to a guild in memory."""
     members = scale.of(10_000, 1000)
     made = seed_guild(members)
     tokens = {"bot": made.bot_token, "user": made.tokens.read_text().split()[0]}
@@ -158,7 +158,7 @@ def wait_idle(load: LoadGenerator, server: Server) -> None:
 
 
 def measure_role_changes(scale: Scale, made: seed.SeededGuild, private: bool) -> list[float]:
-    """Return the pause that each change of one role causes, with everybody online."""
+    """Return the pause that each change of one role causes, with everyone online."""
     # The role alternately shows its own channel or all channels, or all channels or none.
     role, times = made.guild, len(made.channels)
     changes = [
@@ -192,7 +192,7 @@ def measure_role_changes(scale: Scale, made: seed.SeededGuild, private: bool) ->
 
 @scenario("roles.some", "roles.all")
 def roles(scale: Scale) -> list[Result]:
-    """Change a role that few members have, then the role that everybody has."""
+    """Change a role that few members have, then the role that everyone has."""
     members, channels = scale.of(3000, 300), scale.of(200, 20)
     results: list[Result] = []
     for key, private in (("some", True), ("all", False)):

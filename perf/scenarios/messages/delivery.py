@@ -36,9 +36,7 @@ FRAME_BYTES = 954
 
 
 def calibrate_frame(load: LoadGenerator, posts: Path, expect: int, capture: Path) -> int:
-    """Return the content size that makes a frame of FRAME_BYTES, and save such a frame in
-    `capture`.
-    """
+    """Return the content size that yields a FRAME_BYTES frame, and save one to `capture`."""
     load.run(requests=posts, count=1, expect=expect, size=400, capture=capture)
     size = 400 + FRAME_BYTES - capture.stat().st_size
     load.run(requests=posts, count=1, expect=expect, size=size, capture=capture)
@@ -117,7 +115,7 @@ def fanout5000(scale: Scale) -> list[Result]:
 
 @scenario("throughput", "throughput.cpu")
 def throughput(scale: Scale) -> list[Result]:
-    """Let four connections post 400 bytes each, after their last message reached everybody."""
+    """Let four connections post 400 bytes each, after their last message reached everyone."""
     n, count = scale.of(1000, 200), scale.of(1200, 100)
     seeded = seed_guild(n)
     with (

@@ -53,7 +53,7 @@ def body(size: int) -> Iterator[bytes]:
 
 
 def send(server: Server, channel_id: int, token: str, size: int) -> str:
-    """Post a message with a file of `size` bytes, and return the file's address."""
+    """Post a message with a file of `size` bytes, and return the file's URL."""
     connection = http.client.HTTPConnection(server.host, server.port, timeout=120)
     length = sum(len(each) for each in body(0)) + size
     headers = {

@@ -1,4 +1,4 @@
-"""Measures the way from a click on a button to the bot, and from its answer to the person."""
+"""Measures the round trip from a button click to the bot and back to the user."""
 
 from __future__ import annotations
 
@@ -29,11 +29,11 @@ CALLBACKS: dict[str, Json] = {
     "click.update": {"type": 7, "data": {}},
     "click.ephemeral": {"type": 4, "data": {"flags": 64}},
 }
-"""The bot's callback for each figure. Its content is the ID of the interaction."""
+"""The bot's callback for each metric. Its content is the interaction ID."""
 
 
 class ClickBenchmark:
-    """People who press buttons, and a bot that answers at once. All of them listen."""
+    """Users who press buttons, and a bot that answers at once. All of them listen."""
 
     def __init__(self, http: aiohttp.ClientSession, made: seed.SeededGuild) -> None:
         self.http, self.made = http, made
@@ -46,7 +46,7 @@ class ClickBenchmark:
         self.clicked: dict[str, float] = {}
         """The time of each click, by nonce."""
         self.nonces: dict[tuple[str, str], str] = {}
-        """The nonce of each interaction, by person and ID."""
+        """The nonce of each interaction, by user and ID."""
         self.delays_ms: Values = []
         self.heard = asyncio.Event()
 
@@ -87,7 +87,7 @@ class ClickBenchmark:
         self.start(beat())
 
     async def open(self) -> None:
-        """Connect everybody, and post one button for each person in a channel of their own."""
+        """Connect everyone, and post one button for each user in a channel of their own."""
         await self.listen(self.made.bot_token, self.bot_hears)
         button = {"type": 2, "style": 1, "label": "Go", "custom_id": "go"}
         body = {"components": [{"type": 1, "components": [button]}]}

@@ -29,7 +29,7 @@ MEMBERS, CHANNELS, JOINED = 1000, 20, 3
 
 
 async def _add_threads(made: seed.SeededGuild, active: int, archived: int) -> None:
-    """Store threads, each fifth of them private. Their members have read them."""
+    """Store threads, one in five private. Their members have read them."""
     now_ms = int(time.time() * 1000)
     entities: list[Struct] = []
     for i in range(active + archived):
@@ -65,7 +65,7 @@ async def _add_threads(made: seed.SeededGuild, active: int, archived: int) -> No
 
 
 async def _read_channels(made: seed.SeededGuild) -> None:
-    """Give each member a read marker in each channel, as people have who use a community."""
+    """Give each member a read state in each channel, as active users have."""
     states = [
         ReadState(user_id=user_id, channel_id=channel_id, last_message_id=channel_id)
         for user_id in made.users
@@ -77,7 +77,7 @@ async def _read_channels(made: seed.SeededGuild) -> None:
 
 
 async def _measure_open(server: Server, made: seed.SeededGuild, token: str) -> float:
-    """Return the milliseconds until a client has the guild, and a person also its messages."""
+    """Return the milliseconds until a client has the guild, and a user also its messages."""
     base, is_bot = f"http://127.0.0.1:{server.port}", token == made.bot_token
     async with aiohttp.ClientSession(base) as http:
         begun = time.perf_counter()
@@ -148,7 +148,7 @@ def threads(scale: Scale) -> list[Result]:
 
 @scenario("load.threads")
 def load_threads(scale: Scale) -> list[Result]:
-    """Open a channel of both communities in a new browser with a slow processor."""
+    """Open a channel of both communities in a new browser with a slow CPU."""
     guilds = _seed(scale)
     for made in guilds.values():
         asyncio.run(write_messages(made.data, made.channels[0], made.users[0], 200))

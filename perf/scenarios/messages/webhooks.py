@@ -35,7 +35,7 @@ def _webhook_path(server: Server, made: seed.SeededGuild) -> str:
 
 @scenario("webhook", "webhook.wait")
 def webhook(scale: Scale) -> list[Result]:
-    # Many short turns, because the speed of a machine changes within seconds.
+    # Alternate often, because a machine's speed varies within seconds.
     seconds, made = 1, seed_guild(1)
     with server_with_load(servers.hearth, made.data) as (server, load):
         path = _webhook_path(server, made)

@@ -21,7 +21,7 @@ MAX_US = 100
 CHARACTERS = 700
 SENDERS = 16
 POSTS = 96
-"""Posts of one turn. With short turns, both servers meet the same speed of the machine."""
+"""Posts per batch. Short batches expose both servers to the same machine load."""
 
 PATTERNS = [
     r"\bfree\s+(nitro|robux|gift)s?\b",
@@ -55,7 +55,7 @@ def _call(connection: HTTPConnection, token: str, method: str, path: str, body: 
 
 @scenario("automod", "automod.quiet")
 def automod(scale: Scale) -> list[Result]:
-    """Post in turns to two servers. One has a rule that blocks none of the posts."""
+    """Post alternately to two servers. One has a rule that blocks none of the posts."""
     rng = random.Random(18)
     keywords = _words(rng, 1000, 5)
     vocabulary = [w for w in _words(rng, 5000, 2) if not any(keyword in w for keyword in keywords)]
@@ -128,7 +128,7 @@ def automod(scale: Scale) -> list[Result]:
 def _measure_idle(
     line: HTTPConnection, made: seed.SeededGuild, new_text: Callable[[], str], scale: Scale
 ) -> Result:
-    """Post one text at a time, in turns to a guild with the rule and to one without.
+    """Post one text at a time, alternately to a guild with the rule and to one without.
 
     Both guilds are on one server, so that they meet the same caches and the same disk.
     """

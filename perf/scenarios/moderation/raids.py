@@ -21,7 +21,7 @@ MONTH_S = 30 * 86_400
 
 
 async def _accounts(made: seed.SeededGuild, count: int) -> list[str]:
-    """Store accounts that are no members, and return their tokens."""
+    """Store accounts that are not members, and return their tokens."""
     users = [User(id=made.users[-1] + 1 + i, username=f"raider{i}") for i in range(count)]
     tokens = [seed.create_token(user.id, int(time.time() * 1000)) for user in users]
     directory = await SqlMetadataStore.open(made.data / seed.DATABASE)
@@ -47,7 +47,7 @@ def _request(server: Server, token: str, method: str, path: str, **body: Any) ->
 def _raid(
     server: Server, made: seed.SeededGuild, tokens: list[str], code: str
 ) -> tuple[float, int]:
-    """Join and write with each account. Return the seconds until a refusal, and the messages."""
+    """Join and write with each account. Return the seconds until a rejection, and the messages."""
     begun, stopped_s, written = time.perf_counter(), float("inf"), 0
     for i, token in enumerate(tokens):
         time.sleep(max(0, begun + i / JOINS_PER_S - time.perf_counter()))

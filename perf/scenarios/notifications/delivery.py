@@ -28,17 +28,17 @@ from tests.support.fakes.push_service import SubscriptionKeys
 
 USERS = 10_000
 DELAY_S = 2
-"""The delay that everybody chose, so that notifications go out during the run."""
+"""The delay that everyone chose, so that notifications go out during the run."""
 
 RATE = 20
 """Messages per second."""
 
 
 SLICE_S = 5
-"""Length of one turn. Short turns let both servers see the same moments of a busy machine."""
+"""Short time slices expose both servers to the same machine load."""
 
 SLICES = 4
-"""Turns of each server in a round."""
+"""Time slices per server and round."""
 
 
 @scenario("notify", "notify.push")
@@ -71,9 +71,9 @@ def notify(scale: Scale) -> list[Result]:
 def _alternate(
     scale: Scale, guilds: dict[str, seed.SeededGuild], port: int, sink: PinnedProcess
 ) -> tuple[dict[str, list[Values]], dict[str, Values]]:
-    """Post to one server at a time, while the other one is stopped.
+    """Post to one server at a time, while the other is suspended.
 
-    Return the time of each post in ms by server and turn, and figures of the turns.
+    Return the latency of each post in ms by server and slice, and per-slice statistics.
     """
     posts: dict[str, list[Values]] = {kind: [] for kind in guilds}
     out: dict[str, Values] = {}
@@ -115,16 +115,13 @@ def _allow_host(port: int) -> dict[str, str]:
 
 
 def _p99(turns: list[Values]) -> float:
-    """Return the 99th percentile of all posts in these turns."""
+    """Return the p99 latency of all posts in these slices."""
     posts = sorted(each for turn in turns for each in turn)
     return posts[len(posts) * 99 // 100]
 
 
 def _slowdown(without: list[Values], notifying: list[Values]) -> tuple[float, str]:
-    """Return the ratio of the 99th percentiles, and its 95 % confidence interval.
-
-    The interval comes from random selections of the turns (bootstrap).
-    """
+    """Return the ratio of the p99 latencies, and its bootstrapped 95% confidence interval."""
     chance, found = random.Random(1), list[float]()
     for _ in range(1000):
         turns = chance.choices(range(len(without)), k=len(without))
@@ -139,7 +136,7 @@ def _start_sink(every: int) -> PinnedProcess:
 
 
 async def _register(made: seed.SeededGuild, port: int, *, mentions_only: bool = False) -> None:
-    """Give everybody a device at the push service, and a short delay."""
+    """Give everyone a device at the push service, and a short delay."""
     key, browser = load_secret_key(made.data), SubscriptionKeys()
     directory = await SqlMetadataStore.open(made.data / seed.DATABASE)
     tokens = made.tokens.read_text().split()
@@ -172,7 +169,7 @@ async def _register(made: seed.SeededGuild, port: int, *, mentions_only: bool = 
 
 
 def _mention(server: harness.Server, made: seed.SeededGuild, sink: PinnedProcess) -> Values:
-    """Mention people one after another; return the time until each push request in ms."""
+    """Mention users one after another; return the time until each push request in ms."""
     found: Values = []
     chat = http.client.HTTPConnection(server.host, server.port)
     headers = {"Authorization": made.owner_token, "Content-Type": "application/json"}

@@ -1,4 +1,4 @@
-"""Measures how long a running server needs for a certificate from a test authority."""
+"""Measures how long a running server takes to get a certificate from a test CA."""
 
 from __future__ import annotations
 
@@ -18,14 +18,14 @@ from tests.support.services import pebble
 GOAL_S = 5
 
 CERTIFICATE_TTL_S = 24
-"""Validity of the certificates. The server renews each one after half of it."""
+"""The server renews each certificate halfway through this period."""
 
 REQUEST_INTERVAL_S = 0.05
 """Pause between two visitors."""
 
 
 def _fetch_certificate(port: int, trust: ssl.SSLContext) -> x509.Certificate:
-    """Send a request on a new connection, and return the certificate. Raises Failed."""
+    """Send a request on a new connection, and return the certificate. Raises BenchmarkError."""
     connection = http.client.HTTPSConnection("127.0.0.1", port, timeout=GOAL_S, context=trust)
     try:
         connection.request("GET", "/healthz")

@@ -1,4 +1,4 @@
-"""Measures the list of people in the console, and how long it blocks the event loop."""
+"""Measures the console's user list, and how long it blocks the event loop."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ SEARCHES = {"console.page": ("", 50), "console.search": ("owne", 1)}
 
 
 async def _seed_accounts(made: seed.SeededGuild) -> None:
-    """Make the guild's owner an operator, and give each person an account's row and a visit."""
+    """Make the guild's owner an operator, and give each user an account's row and a visit."""
     directory = await SqlMetadataStore.open(made.data / seed.DATABASE)
     owner, today = await directory.user_by_name("owner"), int(time.time() * 1000) // DAY_MS
     assert owner is not None
@@ -34,7 +34,7 @@ async def _seed_accounts(made: seed.SeededGuild) -> None:
 
 
 def _request_ms(server: Server, made: seed.SeededGuild, query: str, results: int) -> float:
-    """Return the time of one request for a page of people."""
+    """Return the time of one request for a page of users."""
     headers = {"Authorization": made.owner_token, "Content-Type": "application/json"}
     body = json.dumps({"arguments": {"query": query}})
     connection = HTTPConnection(server.host, server.port, timeout=120)
@@ -52,7 +52,7 @@ def _request_ms(server: Server, made: seed.SeededGuild, query: str, results: int
 
 @scenario(*SEARCHES, "console.pause")
 def console(scale: Scale) -> list[Result]:
-    """Ask for the first page of people, and search a name that only one of them has."""
+    """Ask for the first page of users, and search a name that only one of them has."""
     made = seed_guild(scale.of(100_000, 2000))
     asyncio.run(_seed_accounts(made))
     times: dict[str, Values] = {key: [] for key in SEARCHES}

@@ -1,4 +1,4 @@
-"""Measures the size of the executable, and its start against that of a checkout."""
+"""Measures the executable's size, and its startup time against a checkout."""
 
 from __future__ import annotations
 

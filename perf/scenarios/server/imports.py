@@ -1,4 +1,4 @@
-"""Measures an import of a million messages while people post. `IMPORT_MESSAGES` sets the size."""
+"""Measures an import of a million messages while users post. `IMPORT_MESSAGES` sets the size."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ SEEDS = {"even": 0, "random": 19}
 """The load generator's seed for each kind of turn. Without one, posts have even gaps."""
 
 WARMUP_S = 1.2
-"""Posting before each turn. A server needs a second to notice that people use it again."""
+"""Posting before each turn. A server needs a second to notice that users use it again."""
 
 BEGIN_MS, YEARS_MS = 1_500_000_000_000, 8 * 365 * 86_400_000
 
@@ -104,7 +104,7 @@ def _call(data: Path, operation: str, **body: object) -> dict[str, Any]:
 
 
 def _watch_memory(server: Server, sizes_mb: Values, over: threading.Event) -> None:
-    """Note the server's memory without mapped files, which the system takes back at will."""
+    """Record the server's memory without mapped files, which the kernel can reclaim."""
     while not over.wait(0.5):
         sizes_mb.append(harness.rss_bytes(server.pid, "RssAnon") / 1e6)
 
@@ -128,7 +128,7 @@ def _suspended(server: Server) -> Generator[None]:
 
 @contextmanager
 def _start_server(name: str) -> Generator[tuple[seed.SeededGuild, Server, LoadGenerator]]:
-    """Start a server on all cores, with its people connected."""
+    """Start a server on all cores, with its users connected."""
     made = seed.create_guild(harness.BUILD / name / "data", SESSIONS)
     with server_with_load(servers.hearth_with_workers, made.data, ["127.0.0.1"], 1) as (
         server,
@@ -171,7 +171,7 @@ def _run_import(made: seed.SeededGuild, scale: Scale, turn: Callable[[], object]
 
 @scenario("import", "import.memory")
 def importtime(scale: Scale) -> list[Result]:
-    """Import without a stop, while people post."""
+    """Import without a stop, while users post."""
     over, kinds = threading.Event(), cycle(SEEDS)
     sizes_mb: Values = []
     with _start_server("world") as (made, server, load):
@@ -192,7 +192,9 @@ def importtime(scale: Scale) -> list[Result]:
 
 @scenario("import.posting", "import.posting.random")
 def imports(scale: Scale) -> list[Result]:
-    """Post in turns to a server that imports, and to a twin while the first server is stopped."""
+    """Post alternately to a server that imports, and to a twin while the first server is
+    stopped.
+    """
     turn_s, kinds = scale.of(10, 2), cycle(SEEDS)
     p99: dict[str, Values] = defaultdict(list)
     with (

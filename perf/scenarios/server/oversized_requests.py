@@ -1,4 +1,4 @@
-"""Measures what the worst overfilled request costs a server, over all fields of all operations."""
+"""Measures the cost of the worst oversized request, across all fields of all operations."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Measures the start of a server with much data after a crash."""
+"""Measures startup after a crash, with a large data set."""
 
 from __future__ import annotations
 

@@ -227,7 +227,7 @@ def search(scale: Scale) -> list[Result]:
 
 
 def simulate_hour(server: Server, load: LoadGenerator, made: YearDataset, scale: Scale) -> None:
-    """Repeat an hour of use by 200 people: 3,600 messages, history, searches and files."""
+    """Repeat an hour of use by 200 users: 3,600 messages, history, searches and files."""
     dice = random.Random(6)
     tokens = made.tokens.read_text().split()
     load.open(len(tokens), made.tokens)
@@ -323,7 +323,7 @@ def start_admin(data: Path, *words: str) -> subprocess.Popen[str]:
 
 
 def wait_for_output(child: subprocess.Popen[str]) -> str:
-    """Return the output of a command. Raise Failed if it failed."""
+    """Return the output of a command. Raise BenchmarkError if it failed."""
     out, said = child.communicate(timeout=900)
     if child.returncode:
         raise BenchmarkError(f"{child.args}: {out} {said}")

@@ -1,6 +1,4 @@
-"""Measures single calls: capacity of a core, memory per person, time to join, and chat during
-calls.
-"""
+"""Measures calls: capacity per core, memory per user, join time, and the effect on chat."""
 
 from __future__ import annotations
 
@@ -47,11 +45,12 @@ from tests.support import harness as door
 from tests.support.voice_bot import VoiceBot
 
 LISTENERS = 60
-"""People in the room in which more and more talk."""
+"""Users in the room in which more and more talk."""
 
 COUNTING_LISTENERS = 2
-"""Only these people open and count their packets. The kernel drops the packets of all others,
-because one core of Python cannot open as much as one core sends.
+"""Only these listeners decrypt and count their packets.
+
+The kernel drops the rest, because one core of Python cannot decrypt as much as one core sends.
 """
 
 VIDEO_PAYLOAD = os.urandom(VIDEO_BYTES - 15)
@@ -105,8 +104,9 @@ def summarize_ramp(name: str, steps: list[StepResult]) -> list[Result]:
 async def measure_step(
     server: Server, heard: list[TestPeer], fan: int, each: int, rate: float, seconds: float, do: Any
 ) -> StepResult:
-    """Measure one load: `rate` packets per second go to `fan` people, and each of `heard` gets one
-    of `each`.
+    """Measure one load level.
+
+    `rate` packets per second go to `fan` users, and each peer in `heard` gets one in `each`.
     """
     await run_at_rate(rate, 1.5, do)
     await asyncio.sleep(SETTLE_S)
@@ -120,7 +120,7 @@ async def measure_step(
 
 
 async def ramp_audio(seconds: float, most: int) -> list[StepResult]:
-    """Let more and more people of one room talk."""
+    """Ramp up the number of speakers in one room."""
     with ExitStack() as stack:
         room = HearthSfu(stack)
         people: list[TestPeer] = []
@@ -133,7 +133,7 @@ async def ramp_audio(seconds: float, most: int) -> list[StepResult]:
             body = os.urandom(AUDIO_BYTES)
             steps: list[StepResult] = []
             for talking in range(most // 8, most - COUNTING_LISTENERS, most // 16 or 1):
-                # The people who count packets do not talk, so they receive everything.
+                # The users who count packets do not talk, so they receive everything.
                 speakers = people[COUNTING_LISTENERS : COUNTING_LISTENERS + talking]
 
                 def speak(number: int, speakers: list[TestPeer] = speakers) -> None:
@@ -163,7 +163,7 @@ def send_video(camera: TestPeer, number: int) -> None:
 
 
 async def ramp_video(seconds: float, rooms: int, viewers: int) -> list[StepResult]:
-    """Add more and more rooms with one camera and its viewers."""
+    """Ramp up the number of rooms, each with one camera and its viewers."""
     with ExitStack() as stack:
         room = HearthSfu(stack)
         everybody: list[TestPeer] = []
@@ -230,7 +230,7 @@ async def send_heartbeats(client: door.Client, voice: VoiceBot) -> None:
 async def join_voice(
     stack: AsyncExitStack, client: door.Client, guild: int, channel: int, **peer: Any
 ) -> TestPeer:
-    """Connect a person to a voice channel: gateway, voice gateway and media."""
+    """Connect a user to a voice channel: gateway, voice gateway and media."""
     await client.connect()
     voice = VoiceBot(client, guild)
     stack.push_async_callback(voice.close)
@@ -310,7 +310,7 @@ def participant(scale: Scale) -> list[Result]:
 
 
 MAX_PACKETS_PER_S = 3000
-"""The highest rate of incoming packets. One core forwards fewer to a hundred people."""
+"""The highest rate of incoming packets. One core forwards fewer to a hundred users."""
 
 
 BANDWIDTH_BPS = 40e6
@@ -318,7 +318,7 @@ BANDWIDTH_BPS = 40e6
 
 
 async def report_bandwidth(voices: list[TestPeer]) -> None:
-    """Report enough bandwidth for people who do not read their packets."""
+    """Report enough bandwidth for users who do not read their packets."""
     while True:
         for voice in voices:
             voice.send_rtcp(remb(1, BANDWIDTH_BPS))
@@ -353,7 +353,7 @@ def beside(scale: Scale) -> list[Result]:
             taking = asyncio.create_task(report_bandwidth(voices))
             stack.callback(taking.cancel)
             body = os.urandom(AUDIO_BYTES)
-            # All audible people talk, and video comes on top.
+            # All audible users talk, and video comes on top.
             sounds = 50 * AUDIO_SLOTS
             rate = sounds
             frames = [count() for _ in range(VIDEO_SLOTS)]
@@ -423,7 +423,7 @@ TIME_TO_AUDIO_JS = """() => new Promise((done) => {
   };
   look();
 })"""
-"""JavaScript: the time from the next click until somebody is audible, in ms."""
+"""JavaScript: the time from the next click until someone is audible, in ms."""
 
 
 @scenario("join")

@@ -1,4 +1,4 @@
-"""Measures the gap in the sound of a call on three nodes, for each kind of failure."""
+"""Measures the audio gap in a call on three nodes, for each failure mode."""
 
 from __future__ import annotations
 
@@ -39,10 +39,10 @@ OWN_FAILURES: dict[str, tuple[str, Outage]] = {
 GOAL_S = 2
 
 WARMUP_S = 3.0
-"""Time before a failure. A node that has just started does not vote for so long."""
+"""Delay before a failure. A freshly started node does not vote for this long."""
 
 SETTLE_S = 2.5
-"""Time after a takeover in which the new owner could still move the room."""
+"""Time after a takeover in which the new leader could still move the room."""
 
 TRACK_GAP_JS = """() => {
   let before = 0;
@@ -153,13 +153,13 @@ async def _measure(
 
 @scenario(*FAILURES)
 def gap(scale: Scale) -> list[Result]:
-    """Take away the node of a call, and then the owner, once in each way."""
+    """Fail the call's node and then the leader, once per failure mode."""
     return _gaps(FAILURES, proxied=False)
 
 
 @scenario(*OWN_FAILURES)
 def owngap(scale: Scale) -> list[Result]:
-    """Take away the node that a browser in a call is connected to."""
+    """Fail the node that a browser in a call is connected to."""
     return _gaps(OWN_FAILURES, proxied=True)
 
 

@@ -52,7 +52,7 @@ class MediaServer(Protocol):
     async def open(self) -> None: ...
 
     async def talk(self, people: int) -> tuple[list[TestPeer], list[TestPeer]]:
-        """Connect people who all talk, and return senders and receivers."""
+        """Connect users who all talk, and return senders and receivers."""
         ...
 
     async def watch(self, viewers: int) -> tuple[TestPeer, list[TestPeer]]:
@@ -77,7 +77,7 @@ class HearthSfu:
     async def join(
         self, peer: TestPeer, room: int = 1, lead: Callable[[str], str] = str
     ) -> TestPeer:
-        """Connect one person. `lead` adds the address to the answer."""
+        """Connect one user. `lead` adds the address to the answer."""
         self.users += 1
         assert self.server.child.stdin is not None
         asked = {"room": room, "user": self.users, "offer": peer.offer()}

@@ -1,4 +1,4 @@
-"""Measures voice in a process of its own, against one process for everything."""
+"""Measures voice in a separate process, against a single process."""
 
 from __future__ import annotations
 
@@ -86,7 +86,7 @@ async def measure_call(
         took_us = (server.cpu_ns() - cpu) / 1000
         await asyncio.sleep(SETTLE_S)
         out = sum(each.packets for each in everybody) - before
-        # There are enough audio slots, so everybody receives all speakers.
+        # There are enough audio slots, so everyone receives all speakers.
         wanted = sent * (people - 1)
         if out < wanted / 2:
             raise BenchmarkError(f"{out} packets of {wanted}")

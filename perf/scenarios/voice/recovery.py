@@ -1,4 +1,4 @@
-"""Measures how fast a call reacts to a permission, a restart, lost packets and a new speaker."""
+"""Measures how fast a call reacts to muting, a restart, packet loss and a new speaker."""
 
 from __future__ import annotations
 
@@ -34,9 +34,7 @@ SILENCE_S = 0.5
 """After this time without a packet, a speaker counts as silent."""
 
 WARMUP_S = 11
-"""People talk for this long before a failure. A voice process that fails within ten seconds of its
-start restarts later each time.
-"""
+"""A voice process that crashes within ten seconds of starting restarts with a backoff."""
 
 TIMEOUT_S = 30.0
 BURST_S = 3.0
@@ -56,7 +54,7 @@ def run_with_server(work: Callable[[Server], Coroutine[Any, Any, Any]], **env: s
 
 
 async def create_voice_guild(server: Server, *names: str) -> tuple[int, int, dict[str, Client]]:
-    """Create a guild with a voice channel. The first person owns it."""
+    """Create a guild with a voice channel. The first user owns it."""
     people = {name: server.create_user(name, PASSWORD) for name in names}
     guild, _ = server.guild("Den", names[0])
     for name in names[1:]:
@@ -72,9 +70,7 @@ ApiRequest = tuple[str, str, Any]
 
 
 async def measure_mute_delay(server: Server, count: int) -> dict[str, list[float]]:
-    """Return the time from each request to the first dropped packet in ms, by the way of taking the
-    permission.
-    """
+    """Return the ms from request to first dropped packet, for each method of muting."""
     guild, channel, people = await create_voice_guild(server, "ann", "bob", "cat")
     ann, bob = people["ann"], people["bob"]
     basic = P.VIEW_CHANNEL | P.CONNECT | P.USE_VAD
@@ -167,7 +163,7 @@ def taken(scale: Scale) -> list[Result]:
 
 @asynccontextmanager
 async def open_speakers(server: Server, **hertz: float) -> AsyncGenerator[list[Speaker]]:
-    """Open a browser for each person, all in one voice channel. 0 Hz means no microphone."""
+    """Open a browser for each user, all in one voice channel. 0 Hz means no microphone."""
     _, _, people = await create_voice_guild(server, *hertz)
     for each in people.values():
         await each.close()
@@ -183,7 +179,7 @@ async def open_speakers(server: Server, **hertz: float) -> AsyncGenerator[list[S
 
 
 async def measure_recovery(people: list[Speaker], end: Callable[[], Awaitable[object]]) -> float:
-    """Return the seconds from a failure until everybody hears everybody through new connections."""
+    """Return the seconds from a failure until everyone hears everyone through new connections."""
     before = [await each.connections() for each in people]
     began = time.monotonic()
 
@@ -254,18 +250,14 @@ SPEAKING_RING_JS = """() => new Promise((done) => {
     done(performance.timeOrigin + performance.now());
   }).observe(list, { subtree: true, attributes: true, attributeFilter: ['data-speaking'] });
 })"""
-"""JavaScript: the time at which the next speaking ring appears, in ms of a clock that all pages
-share.
-"""
+"""Returns when the next speaking ring appears, in ms on a clock that all pages share."""
 
 UNMUTE_JS = "() => { loud.gain.value = 1; return performance.timeOrigin + performance.now(); }"
 
 
 @scenario("ring")
 def ring(scale: Scale) -> list[Result]:
-    """Measure the time from the first sound of a silent person to the speaking ring on another
-    screen.
-    """
+    """Measure the time from a user's first sound to the speaking ring on another screen."""
 
     async def measured(server: Server) -> list[float]:
         found: list[float] = []

@@ -1,4 +1,4 @@
-"""Applications of bots: their keys, and the data that client libraries read at log-in."""
+"""Applications of bots: their keys, and the data that client libraries read at login."""
 
 import asyncio
 from typing import Any

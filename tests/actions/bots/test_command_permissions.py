@@ -31,7 +31,7 @@ async def guild_env(app: AppHarness) -> AppHarness:
 
 
 def rule(id: int, *, allow: bool) -> dict[str, Any]:
-    """Return an overwrite for a role, a user or a channel of the house."""
+    """Return an overwrite for a role, a user or a channel of the test guild."""
     kind = 1 if id in (GUILD, MODS) else 2 if id in (ANN, BOB, CAT) else 3
     return {"id": str(id), "type": kind, "permission": allow}
 

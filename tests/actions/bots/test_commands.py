@@ -1,4 +1,4 @@
-"""Registering application commands, and the index; in one Runtime and in two."""
+"""Registering application commands, and the index."""
 
 from typing import Any
 

@@ -1,4 +1,4 @@
-"""People create, change and delete applications, and reset their secrets."""
+"""Users create, change and delete applications, and reset their secrets."""
 
 from typing import Any
 
@@ -20,7 +20,7 @@ PROOF = {"password": "correct horse"}
 
 
 async def log_in(app: AppHarness, user_id: int) -> None:
-    """Give a person the password of `PROOF` and a session."""
+    """Give a user the password of `PROOF` and a session."""
     await app.leader.write([await make_credential(user_id, PROOF["password"])])
     await app.leader.load_users([user_id])
     token = await issue_token(app.leader, app.leader.user(user_id))

@@ -1,4 +1,4 @@
-"""Interactions from their start to their last follow-up; in one Runtime and in two."""
+"""Interactions from their start to their last follow-up."""
 
 import asyncio
 from typing import Any

@@ -1,4 +1,4 @@
-"""The request log keeps the newest refusals, and counts equal ones."""
+"""The request log keeps the newest rejections, and counts equal ones."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Listed guilds, live stages and the widget: what outsiders see; in one Runtime and in two."""
+"""Listed guilds, live stages and the widget: what outsiders see."""
 
 import base64
 import io

@@ -1,4 +1,4 @@
-"""Rules, join requests, onboarding, welcome screen and guide; in one Runtime and in two."""
+"""Rules, join requests, onboarding, welcome screen and guide."""
 
 from typing import Any
 

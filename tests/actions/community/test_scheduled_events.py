@@ -1,6 +1,4 @@
-"""Scheduled events: their rules, their course, attendees and reminders; in one Runtime and in
-two.
-"""
+"""Scheduled events: validation, lifecycle, attendees and reminders."""
 
 import asyncio
 import json
@@ -71,7 +69,7 @@ async def listed(app: AppHarness, who: int) -> list[str]:
 
 
 async def wrong(app: AppHarness, name: str, body: Any, **at: Any) -> set[str]:
-    """Return the fields that the owner's call is refused for."""
+    """Return the fields that the owner's call is rejected for."""
     app.take_events()
     return {*(await app.expect_error(INVALID_FORM, name, ANN, body, **at)).extra["errors"]}
 

@@ -1,4 +1,4 @@
-"""Templates of guilds; in one Runtime and in two."""
+"""Templates of guilds."""
 
 from typing import Any
 

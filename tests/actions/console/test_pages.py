@@ -1,4 +1,4 @@
-"""The console's operations on people, communities, reports, invites and the operator log."""
+"""The console's operations on users, communities, reports, invites and the operator log."""
 
 import asyncio
 from pathlib import Path

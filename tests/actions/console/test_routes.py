@@ -1,4 +1,4 @@
-"""The door of the console: who enters, the proof, and the entry in the operator log."""
+"""Console routes: access, re-authentication and the operator log."""
 
 import re
 import string

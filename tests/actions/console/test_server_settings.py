@@ -1,4 +1,4 @@
-"""Settings of the server, through the door of the console."""
+"""Changing server settings through the console."""
 
 from hearth.actions.operator.server_settings import ServerSettingsForm, summarize_settings_change
 from hearth.config import Config

@@ -1,4 +1,4 @@
-"""Bans: who can ban, bulk bans, and deletion of recent messages; in one Runtime and in two."""
+"""Bans: who can ban, bulk bans, and deletion of recent messages."""
 
 import asyncio
 from typing import Any

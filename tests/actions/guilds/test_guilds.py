@@ -1,4 +1,4 @@
-"""Guilds: creating, changing, leaving, transferring and deleting; in one Runtime and in two."""
+"""Guilds: creating, changing, leaving, transferring and deleting."""
 
 import asyncio
 from typing import Any
@@ -37,7 +37,7 @@ async def change(app: AppHarness, who: int = ANN, **body: Any) -> Any:
 
 
 async def wrong(app: AppHarness, **body: Any) -> dict[str, str]:
-    """Return the first error code of each refused field."""
+    """Return the first error code of each rejected field."""
     refused = await app.expect_error(INVALID_FORM, "update_guild", ANN, body, guild_id=GUILD)
     return {name: leaf["_errors"][0]["code"] for name, leaf in refused.extra["errors"].items()}
 

@@ -1,4 +1,4 @@
-"""Invites: creating, resolving, accepting and expiry; in one Runtime and in two."""
+"""Invites: creating, resolving, accepting and expiry."""
 
 import asyncio
 from typing import Any

@@ -1,4 +1,4 @@
-"""The order of roles and channels, in one Runtime and in two."""
+"""The order of roles and channels."""
 
 from itertools import pairwise, permutations
 from typing import Any
@@ -49,7 +49,7 @@ async def test_members_can_move_only_roles_below_their_own(app: AppHarness) -> N
     for body in (
         [{"id": MODS, "position": 1}],
         [{"id": low, "position": 6}],
-        # One forbidden move refuses the whole request.
+        # One forbidden move rejects the whole request.
         [{"id": low, "position": 2}, {"id": MODS, "position": 1}],
     ):
         await app.expect_error(MISSING_PERMISSIONS, name, CAT, body, **where)

@@ -1,4 +1,4 @@
-"""Vanity addresses, targeted invites and invites with roles; in one Runtime and in two."""
+"""Vanity URLs, targeted invites and invites with roles."""
 
 from typing import Any
 

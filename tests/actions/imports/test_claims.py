@@ -1,4 +1,4 @@
-"""The proofs of a claim, and the invitation for the old community."""
+"""Verifying claims of imported authors, and inviting the old community."""
 
 import asyncio
 import re
@@ -43,7 +43,7 @@ def discord(_discord: FakeDiscord) -> FakeDiscord:
 
 @pytest.fixture
 async def old(app: AppHarness, discord: FakeDiscord) -> AsyncIterator[ImportedGuild]:
-    """Return a guild with a bot, in which dan from the stand-in has written one message."""
+    """Return a guild with a bot, in which dan from the fake has written one message."""
     app.leader.imports.discord = discord.service
     app.principals[NOBODY] = ANONYMOUS
     made = await ImportedGuild.open(app, foreign_id=discord.guild_id, token=discord.token)
@@ -232,7 +232,7 @@ async def test_a_personal_link_opens_the_guild_for_a_limited_time(app: AppHarnes
     assert shared == code
     app.clock.seconds += 2
     assert (await link(EVE.id))[0] != code
-    # A later invitation for everybody does not end the link, and new links use it.
+    # A later invitation for everyone does not end the link, and new links use it.
     url = (await invitation(old, "create"))["url"]
     assert url.endswith((await link(EVE.id))[0])
     app.clock.seconds += 14 * 86_400 - 3

@@ -1,4 +1,4 @@
-"""The conversion of foreign objects: whatever a source says, only harmless things are stored."""
+"""Import conversion stores only safe values, whatever the source sends."""
 
 import random
 from collections import Counter

@@ -1,4 +1,4 @@
-"""The life of an import: check, start, pause, resume, follow, run again and undo."""
+"""The import lifecycle: check, start, pause, resume, follow, rerun and undo."""
 
 import asyncio
 from collections.abc import AsyncIterator
@@ -408,7 +408,7 @@ async def test_only_the_import_that_created_a_community_undoes_it(move: ImportEn
     early = (await move.check())["id"]
     await move.whole()
     assert (await move.whole())["steps"] == []
-    # This check has promised a new community, so it must not enter the present one.
+    # This check has promised a new community, so it must not enter the current one.
     move.id = early
     await move.step("start", owner="dan")
     assert (await move.rested())["problem"]["reason"] == "guild_id_taken"

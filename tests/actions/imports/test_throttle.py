@@ -1,4 +1,4 @@
-"""The pauses of an import on a server in use."""
+"""An import throttles itself while the server is in use."""
 
 import time
 

@@ -1,4 +1,4 @@
-"""Following announcement channels and publishing, in one Runtime and in two."""
+"""Following announcement channels and publishing."""
 
 from typing import Any
 
@@ -31,7 +31,7 @@ from tests.support.samples.components import Json
 
 
 class AnnouncementEnv:
-    """The channel #news of the house, which a guild of Bob follows."""
+    """The channel #news of the test guild, which a guild of Bob follows."""
 
     news: int
     inbox: int

@@ -1,4 +1,4 @@
-"""DMs and group DMs, in one Runtime and in two: permissions and events."""
+"""DMs and group DMs: permissions and events."""
 
 import asyncio
 from collections.abc import AsyncIterator
@@ -296,7 +296,7 @@ async def test_a_group_icon_is_deleted_with_the_group(app: AppHarness):
     pair = await dm(app, ANN, BOB)
     await expect_error(app, WRONG_CHANNEL_TYPE, "update_channel", ANN, icon, channel_id=pair)
     await expect_error(app, INVALID_FORM, "update_channel", ANN, {"icon": "x"}, **where)
-    # The icon is not stored if the rest of the request is refused.
+    # The icon is not stored if the rest of the request is rejected.
     owned = icon | {"owner": str(BOB)}
     await expect_error(app, NOT_IN_DM, "update_channel", BOB, owned, **where)
     path = f"channel-icons/{channel}"

@@ -1,4 +1,4 @@
-"""Forwarded messages, in one Runtime and in two."""
+"""Forwarded messages."""
 
 from typing import Any
 

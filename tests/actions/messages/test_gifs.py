@@ -42,7 +42,7 @@ def configure(app: AppHarness, site: GifSite, **settings: Any) -> PreviewEnv:
 
 
 async def served_type(app: AppHarness, src: str) -> str | None:
-    """Return the content type under which the server serves a URL, or None if it refuses."""
+    """Return the content type under which the server serves a URL, or None if it rejects."""
     request = make_mocked_request("HEAD", src.removeprefix("http://localhost"))
     try:
         response = await FileRoutes(app.leader).respond(request, request.path.split("/", 2)[2])

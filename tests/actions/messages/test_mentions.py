@@ -1,4 +1,4 @@
-"""The list of recent mentions: its content, access and age; in one Runtime and in two."""
+"""The list of recent mentions: its content, access and age."""
 
 from collections.abc import AsyncIterator
 from typing import Any

@@ -1,4 +1,4 @@
-"""Messages: simultaneous calls, replies, and the users in responses; in one Runtime and in two."""
+"""Messages: simultaneous calls, replies, and the users in responses."""
 
 import asyncio
 from collections.abc import AsyncIterator
@@ -168,7 +168,7 @@ async def test_bots_need_the_message_content_intent_to_read_texts(
     await app.call("create_pin", ANN, **at(first))
     pins = await app.call("list_pins", BOT, channel_id=TEXT)
     assert [item["message"]["content"] for item in pins["items"]] == reads
-    # People can read everything, and so can a bot in its DMs.
+    # Users can read everything, and so can a bot in its DMs.
     assert (await app.call("get_message", BOB, **at(first)))["content"] == "secret"
     dm = int((await app.call("create_dm", BOT, {"recipient_id": BOB}))["id"])
     await app.call("create_message", BOT, {"content": "hello"}, channel_id=dm)

@@ -1,4 +1,4 @@
-"""Pins and bulk deletion, in one Runtime and in two."""
+"""Pins and bulk deletion."""
 
 import asyncio
 from collections.abc import AsyncIterator

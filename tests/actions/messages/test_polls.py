@@ -1,4 +1,4 @@
-"""Polls from their question to their result, in one Runtime and in two."""
+"""Polls from their question to their result."""
 
 import asyncio
 from typing import Any

@@ -1,4 +1,4 @@
-"""Reactions: replies, refusals and events; in one Runtime and in two."""
+"""Reactions: replies, rejections and events."""
 
 import asyncio
 from collections.abc import AsyncIterator
@@ -351,7 +351,7 @@ async def test_users_blocked_by_the_author_cannot_react(app: AppHarness, message
     # Blocked users can still remove their reactions, and other users can react.
     await app.call("delete_my_message_reaction", BOB, **at(message, "👍"))
     await react(app, CAT, message, "👎")
-    # A user can react to messages of people whom they blocked.
+    # A user can react to messages of users whom they blocked.
     written = await app.call("create_message", BOB, {"content": "x"}, channel_id=TEXT)
     await react(app, ANN, int(written["id"]), "👍")
     await app.call("delete_relationship", ANN, user_id=BOB)

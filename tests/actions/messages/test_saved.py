@@ -1,4 +1,4 @@
-"""Saved messages and reminders; in one Runtime and in two."""
+"""Saved messages and reminders."""
 
 from collections.abc import AsyncIterator
 
@@ -85,7 +85,7 @@ async def test_a_lost_message_leaves_no_text(app: AppHarness) -> None:
         await app.call("save_message", BOB, {"due_at": later}, **place)
     await app.call("delete_message", ANN, **deleted)
     assert sorted(await listed(app), key=str) == [("kept", later), (None, later)]
-    # A person who has left the community cannot read its messages any more.
+    # A user who has left the community cannot read its messages any more.
     await app.call("leave_guild", BOB, guild_id=GUILD)
     assert await listed(app) == [(None, later), (None, later)]
     app.clock.seconds += HOUR_S

@@ -1,4 +1,4 @@
-"""Messages that the server sends later; in one Runtime and in two."""
+"""Messages that the server sends later."""
 
 from collections.abc import AsyncIterator
 from typing import Any
@@ -108,7 +108,7 @@ async def test_changes_before_the_time(app: AppHarness) -> None:
 
 
 async def test_permissions_are_checked_again(app: AppHarness) -> None:
-    """A refusal keeps the text and tells its author, who can try again."""
+    """A rejection keeps the text and tells its author, who can try again."""
     app.take_events()
     await _refused(app, MISSING_ACCESS, channel_id=str(HIDDEN))
     await _refused(app, INVALID_FORM, scheduled_at="soon")

@@ -1,4 +1,4 @@
-"""Automod: rules, their actions, exemptions, faults and the dry run; in one Runtime and in two."""
+"""Automod: rules, their actions, exemptions, faults and the dry run."""
 
 import asyncio
 from typing import Any

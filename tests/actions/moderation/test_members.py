@@ -1,4 +1,4 @@
-"""The members page, actions on many, the panel for a person, and prune."""
+"""The members page, bulk actions, member details and pruning."""
 
 import asyncio
 import random
@@ -160,7 +160,7 @@ async def test_requests_and_connections_count_as_activity(app: AppHarness) -> No
     assert await found(app, inactive_days=7) == ["cat", "bob", "ann"]
     dates = [member["last_active"] for member in (await page(app))["members"]]
     assert dates == [day_to_date(first + 8), None, day_to_date(first), None]
-    # A connection that lasts is saved each day, so a crash does not make its person inactive.
+    # A connection that lasts is saved each day, so a crash does not make its user inactive.
     await flush_last_seen(runtime)
     assert await runtime.metadata.get_last_seen_days([BOB, DAN]) == {BOB: first, DAN: first + 8}
 
@@ -219,7 +219,7 @@ async def test_an_action_ends_when_it_takes_the_callers_own_right(app: AppHarnes
     await app.expect_error(errors.INVALID_FORM, "act_on_guild_members", ANN, body, guild_id=GUILD)
 
 
-# The panel for a person
+# The panel for a user
 
 
 async def test_the_panel_keeps_the_invite_of_somebody_who_was_banned(app: AppHarness) -> None:

@@ -1,4 +1,4 @@
-"""What a person set up ends or pauses with their sanction, and returns with an undo."""
+"""A sanction stops or pauses what a user set up, and an undo restores it."""
 
 import asyncio
 from collections.abc import Awaitable, Callable

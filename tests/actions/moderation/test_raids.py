@@ -1,4 +1,4 @@
-"""Raid protection: the alarm, the queue and the pauses; in one Runtime and in two."""
+"""Raid protection: the alarm, the queue and the pauses."""
 
 from typing import Any
 

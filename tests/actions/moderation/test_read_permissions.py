@@ -66,7 +66,7 @@ class Scene:
         return message_id
 
     async def hidden_channel(self, kind: int) -> int:
-        """Create a channel that everybody but cat sees."""
+        """Create a channel that everyone but cat sees."""
         denial = {"id": MODS, "type": 0, "deny": P.VIEW_CHANNEL}
         body = {"name": "hush", "type": kind, "permission_overwrites": [denial]}
         return await self.hush("create_guild_channel", body)

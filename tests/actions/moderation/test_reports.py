@@ -1,4 +1,4 @@
-"""Reports and appeals: context, sight, outcomes and the operator; in one Runtime and in two."""
+"""Reports and appeals: context, visibility, outcomes and the operator's role."""
 
 import asyncio
 from typing import Any

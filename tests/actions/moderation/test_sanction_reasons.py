@@ -1,4 +1,4 @@
-"""A refusal names the sanction that caused it."""
+"""A rejection names the sanction that caused it."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Undo of a moderator's actions: effects, later changes by others, and rights."""
+"""Undoing moderator actions: effects, later changes by others, and permissions."""
 
 import asyncio
 import random
@@ -328,7 +328,7 @@ async def test_an_unban_is_undone_with_its_reason(app: AppHarness) -> None:
 
 
 async def test_a_moderator_cannot_turn_an_undo_into_a_trap(app: AppHarness) -> None:
-    """Undoing only the second action would make everybody an administrator."""
+    """Undoing only the second action would make everyone an administrator."""
     await set_mod_permissions(app, P.ADMINISTRATOR)
     before = await capture_state(app)
     everyone = before["roles"][GUILD].permissions

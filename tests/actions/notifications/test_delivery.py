@@ -65,7 +65,7 @@ class DeviceEnv:
         self.app.leader.activity.active_at.clear()
 
     async def notices(self, later_s: float = 0) -> list[tuple[int, Notification]]:
-        """Return the notices that people get by now, after this time."""
+        """Return the notices that users get by now, after this time."""
         self.app.clock.seconds += later_s
         while await self.notifier.process_journal():
             pass
@@ -77,7 +77,7 @@ class DeviceEnv:
         return found
 
     async def something(self) -> None:
-        """Wait until somebody gets a notice."""
+        """Wait until someone gets a notice."""
         self.more.clear()
         async with asyncio.timeout(10):
             await self.more.wait()
@@ -95,7 +95,7 @@ class DeviceEnv:
         await self.notifier.recover()
 
     async def why(self, user_id: int) -> list[str]:
-        """Return the results and rules that a person sees, newest first."""
+        """Return the results and rules that a user sees, newest first."""
         shown = await self.app.call("list_notification_decisions", user_id)
         return [f"{each['result']} {each['rule']}" for each in shown]
 
@@ -139,7 +139,7 @@ async def line_up(
 
 
 async def show(app: AppHarness, user_id: int, **put: Any) -> None:
-    """Let a client of a person come, and the person do something in it."""
+    """Let a client of a user come, and the user do something in it."""
     params: dict[str, int | str] = {"user_id": user_id, "session_id": "s", "client": "desktop"}
     await dispatch(
         app.leader, OPERATIONS["set_session_presence"], SYSTEM, params, PresencePut(**put)
@@ -508,7 +508,7 @@ async def test_a_user_who_cannot_be_looked_up_is_given_up(
     await app.leader.write([UserSetting(user_id=BOB, kind=PREFERENCES_SETTING_KIND, data=b"{")])
     phones.notifier.recipients.invalidate(BOB)
     assert await phones.new(60) == []
-    # The second attempt reaches everybody else.
+    # The second attempt reaches everyone else.
     assert await phones.new(RETRY_DELAY_MS / 1000) == [(CAT, "ann: hello")]
     for tries in range(1, MAX_ATTEMPTS - 1):
         assert phones.notifier.delay_queue.oldest_journal_row() is not None

@@ -48,7 +48,7 @@ class DigestEnv:
 
 
 async def has_address(runtime: Runtime, user_id: int, name: str) -> None:
-    """Give a person a confirmed address."""
+    """Give a user a confirmed address."""
     change = await prepare_email_change(runtime, user_id, f"{name}@mail.test")
     assert change is not None
     assert change.row is not None

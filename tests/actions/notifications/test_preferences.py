@@ -1,4 +1,4 @@
-"""Notification preferences: what is stored, what is refused, and who learns of a change."""
+"""Notification preferences: what is stored, what is rejected, and who learns of a change."""
 
 from typing import Any
 

@@ -1,4 +1,4 @@
-"""Bots that people add: their role, their removal, and the cap at the person who added them."""
+"""Installed bots: their role, removal, and the cap at the installer's permissions."""
 
 import asyncio
 import json

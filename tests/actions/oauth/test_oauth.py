@@ -1,4 +1,4 @@
-"""OAuth2: requests, codes, tokens, their scopes and their end."""
+"""OAuth2: authorization requests, codes, tokens, scopes and revocation."""
 
 import asyncio
 from typing import Any

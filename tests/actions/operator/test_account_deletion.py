@@ -60,7 +60,7 @@ async def dan(app: AppHarness) -> int:
 async def operate(
     app: AppHarness, name: str, user: str, *, purge: bool = False, **params: int
 ) -> Any:
-    """Run an operation of the operator on a user."""
+    """Run an admin operation on a user."""
     operation = OPERATIONS[name]
     form = decode(operation.body, msgspec.json.encode({"user": user, "purge": purge}))
     return (await dispatch(app.entry, operation, OPERATOR, params, form)).value

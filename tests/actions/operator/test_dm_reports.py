@@ -25,7 +25,7 @@ async def alerts(app: AppHarness) -> list[str]:
 @pytest.mark.parametrize("recipients", [[CAT], [CAT, ANN]])
 async def test_an_operator_decides_a_report(app: AppHarness, recipients: list[int]) -> None:
     message = await direct_message(app, BOB, *recipients)
-    await app.call("create_relationship", CAT, {"type": 2}, user_id=BOB)  # People block first.
+    await app.call("create_relationship", CAT, {"type": 2}, user_id=BOB)  # Users block first.
     for _ in range(2):
         assert (await app.call("report_message", CAT, SPAM, **message))["has_reader"]
     await app.call("delete_message", BOB, **message)

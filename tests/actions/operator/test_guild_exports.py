@@ -139,7 +139,7 @@ _OF_SERVER = {"features", "proxy_url", "last_pin_timestamp"}
 
 
 def comparable(value: Any) -> Any:
-    """Return a reply without what depends on the server or the reader. People go by name."""
+    """Return a reply without what depends on the server or the reader. Users go by name."""
     if isinstance(value, list):
         return [comparable(each) for each in value]
     if not isinstance(value, dict):
@@ -182,7 +182,7 @@ async def seen(app: AppHarness, guild: int, owner: int) -> dict[str, Any]:
 
 @pytest.fixture
 async def move() -> AsyncIterator[ImportEnv]:
-    """Return the operator of a second server, whose people have the same IDs as the first's."""
+    """Return the operator of a second server, whose users have the same IDs as the first's."""
     app = await AppHarness.build(1)
     app.clock.seconds += 3600
 

@@ -1,4 +1,4 @@
-"""Each step that locks a thief out of an operator's account ends the links from the console."""
+"""Securing a compromised operator account revokes the links created in the console."""
 
 import pytest
 

@@ -43,7 +43,7 @@ SERVERS_OWN = [
 
 
 async def operate(app: AppHarness, name: str, **body: Any) -> Any:
-    """Run an operation of the operator, and return the reply as JSON data."""
+    """Run an admin operation, and return the reply as JSON data."""
     operation = OPERATIONS[name]
     form = None
     if operation.body is not None:

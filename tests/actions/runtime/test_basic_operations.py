@@ -1,4 +1,4 @@
-"""Basic operations: reply, refusal and events; in one Runtime and in two."""
+"""Basic operations: reply, rejection and events."""
 
 import asyncio
 from collections.abc import AsyncIterator

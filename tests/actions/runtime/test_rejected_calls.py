@@ -1,4 +1,4 @@
-"""A refused call changes nothing.
+"""A rejected call changes nothing.
 
 `AppHarness.expect_error` compares the state before and after it.
 """

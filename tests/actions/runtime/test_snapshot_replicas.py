@@ -1,4 +1,4 @@
-"""The copy of a guild that another process gets."""
+"""The snapshot that a follower receives for a guild."""
 
 from hearth.runtime.rpc import decode_snapshot, encode_snapshot
 from tests.actions.support.app import GUILD, AppHarness

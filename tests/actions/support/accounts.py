@@ -1,4 +1,4 @@
-"""Helpers for tests of accounts: registration, log-in and the authenticator app."""
+"""Helpers for tests of accounts: registration, login and the authenticator app."""
 
 import asyncio
 import base64
@@ -79,7 +79,7 @@ async def create_link_code(runtime: Runtime, kind: str, user_id: int | None = No
 
 
 async def operate(app: AppHarness, name: str, body: Any) -> Any:
-    """Run an operation of the operator, at the process that owns the data."""
+    """Run an admin operation on the leader."""
     operation = OPERATIONS[name]
     form = decode(operation.body, msgspec.json.encode(body))
     return (await dispatch(app.entry, operation, OPERATOR, {}, form)).value
@@ -88,7 +88,7 @@ async def operate(app: AppHarness, name: str, body: Any) -> Any:
 async def field_error(
     app: AppHarness, token: str | None, name: str, body: Any, **params: Any
 ) -> str:
-    """Run a call that must be refused for one field, and return the code of that field's error."""
+    """Run a call that must be rejected for one field, and return the code of that field's error."""
     errors = (await expect_error(app, INVALID_FORM, token, name, body, **params)).extra["errors"]
     (field,) = errors.values()
     return field["_errors"][0]["code"]

@@ -1,4 +1,4 @@
-"""Runtimes in memory for tests of operations: one, or two where calls enter at the wrong one."""
+"""An in-memory server for operation tests: a leader, and optionally a follower."""
 
 import asyncio
 import tempfile
@@ -59,7 +59,7 @@ CHANGED_ON_ERROR = {
     # As on Discord, a deleted message is unknown. Its author still erases the copy for the undo.
     "delete_message": {"kept_messages", "kept_blobs"},
 }
-"""The tables that an operation may change although it is refused."""
+"""The tables that an operation may change although it is rejected."""
 
 BACKGROUND_TABLES = {"read_states", "interactions", "ephemeral_messages", "webhook_uses"}
 """Tables that earlier calls fill in the background."""
@@ -71,7 +71,7 @@ def _all_rows(connection: SqlConnection) -> dict[str, object]:
 
 
 class SharedStores:
-    """A directory that tests share. Without one, each `AppHarness` opens and closes its own."""
+    """A metadata store that tests share. Without one, each `AppHarness` opens its own."""
 
     directory: SqlMetadataStore | None = None
 
@@ -95,7 +95,7 @@ class SerializingBus(MemoryBus):
     """A commit bus whose second subscriber gets commits as bytes, one event-loop step later."""
 
     def publish(self, commit: Commit) -> None:
-        """Give `commit` to the owner at once, and to the others as if it came over the network."""
+        """Give `commit` to the leader at once, and to the others as if it came over the network."""
         leader, *others = self._subscribers
         leader(commit)
         for receive in others:
@@ -103,7 +103,7 @@ class SerializingBus(MemoryBus):
 
 
 class InProcessRpc:
-    """A link to another Runtime of this process that transfers bytes."""
+    """An RPC client for another runtime in this process. It serializes everything."""
 
     is_synced = True
 
@@ -120,26 +120,26 @@ class InProcessRpc:
         reason: str | None,
         uploads: Sequence[Upload] = (),
     ) -> OperationResult:
-        """Run the call at the owner."""
+        """Run the call at the leader."""
         frame = rpc.encode_call(name, caller, params, body, query, reason, uploads)
         return rpc.decode_result(name, await rpc.handle_call(self._owner, frame))
 
     async def count(
         self, name: str, caller: Principal, params: dict[str, int | str]
     ) -> RateLimitStatus | None:
-        """Count the call at the owner."""
+        """Count the call at the leader."""
         answer = await rpc.handle_call(self._owner, rpc.encode_count(name, caller, params))
         await asyncio.sleep(0)  # As on a wire, the answer follows all earlier commits.
         return rpc.decode_result(name, answer).limit
 
     async def snapshot(self, aggregate_id: int) -> Snapshot | None:
-        """Return the owner's snapshot."""
+        """Return the leader's snapshot."""
         aggregate = await self._owner.load_aggregate(aggregate_id)
         return rpc.decode_snapshot(rpc.encode_snapshot(aggregate.snapshot, aggregate.version))
 
 
 class FollowerLog(RemoteLog):
-    """The log of a worker of a cluster. It takes the heads of channels from the owner's log."""
+    """A cluster worker's message log, which reads channel heads from the leader's log."""
 
     def __init__(self, log: MemoryLog) -> None:
         async def ask(kind: FrameKind, data: bytes) -> bytes:
@@ -157,12 +157,15 @@ class RemotePlacement:
         self._link = InProcessRpc(leader)
 
     def leader_for(self, aggregate_id: int) -> RpcClient | None:
-        """Return the link to the other Runtime."""
+        """Return the RPC client for the leader."""
         return self._link
 
 
 class AppHarness:
-    """A guild with an owner (ann), a member (bob) and a moderator (cat), in one Runtime or two."""
+    """A guild that ann owns, with a member (bob) and a moderator (cat).
+
+    Calls enter at `entry`, which is either `leader` or a follower.
+    """
 
     def __init__(
         self, leader: Runtime, entry: Runtime, commits: list[Commit], clock: FakeClock
@@ -175,7 +178,7 @@ class AppHarness:
         self.bots: set[int] = set()
         """IDs of users that call as bots."""
         self.principals: dict[int, Principal] = {}
-        """Callers as a token identifies them: people, except those in `bots`."""
+        """Callers as a token identifies them: users, except those in `bots`."""
 
     @classmethod
     async def build(cls, runtimes: int) -> "AppHarness":
@@ -295,7 +298,7 @@ class AppHarness:
         assert not changed, f"the refused {operation} changed {changed}"
 
     async def state(self) -> dict[str, object]:
-        """Return what a refused call must leave alone: SQL rows and slow mode turns."""
+        """Return what a rejected call must not change: SQL rows and slow mode counters."""
         state: dict[str, object] = {"slow mode": dict(self.leader.counters.slow_mode.rows)}
         directory = self.leader.metadata
         assert isinstance(directory, SqlMetadataStore)
@@ -313,7 +316,7 @@ class AppHarness:
             await self.leader.commit(aggregate, [member], (), ())
 
     async def snapshot(self) -> Snapshot:
-        """Return the guild as the entry process sees it, after comparing it with the owner's."""
+        """Return the guild as the entry process sees it, after comparing it with the leader's."""
         own, replica = (
             await self.leader.load_aggregate(GUILD),
             await self.entry.load_aggregate(GUILD),

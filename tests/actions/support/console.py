@@ -14,7 +14,7 @@ from tests.actions.support.app import AppHarness
 
 
 class ConsoleClient:
-    """The console in one session of a person."""
+    """The console in one session of a user."""
 
     def __init__(self, app: AppHarness, token: str, who: Principal) -> None:
         self.app, self.token, self.who = app, token, who
@@ -41,7 +41,7 @@ class ConsoleClient:
         self.proof = (await _run(self.app, "create_console_proof", self.who, {}, body))["proof"]
 
     async def call(self, name: str, /, **arguments: Any) -> Any:
-        """Run an operation through the door, and return its result as JSON data."""
+        """Run an operation through the console route, and return its result as JSON data."""
         params, body = {"name": name, "proof": self.proof}, {"arguments": arguments}
         return (await _run(self.app, "call_in_console", self.who, params, body))["value"]
 

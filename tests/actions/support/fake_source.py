@@ -1,4 +1,4 @@
-"""A community at another service, as a source that tests can change, hold and break."""
+"""A fake import source that tests can change, pause and break."""
 
 import asyncio
 from collections.abc import AsyncIterator
@@ -32,7 +32,7 @@ def old_id(number: int) -> int:
 
 
 def channel(id: int, name: str) -> ForeignChannel:
-    """Return a text channel that everybody sees."""
+    """Return a text channel that everyone sees."""
     return ForeignChannel(id=id, type=0, name=name, permission_overwrites=[])
 
 
@@ -71,7 +71,7 @@ class FakeSource:
         said.sort(key=lambda each: each.id)
 
     async def open(self, wish: SourceSpec) -> ImportSource:
-        """Stand in for the server's way to sources."""
+        """Replace the server's source factory."""
         self._given = wish.token or self.token
         self.open_count += 1
         return self

@@ -1,4 +1,4 @@
-"""A house whose guild was imported, with old authors and their messages."""
+"""An imported guild, with its original authors and their messages."""
 
 from collections.abc import AsyncIterator
 from typing import Any

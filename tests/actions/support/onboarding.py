@@ -1,4 +1,4 @@
-"""Helpers for tests of the ways into a guild."""
+"""Helpers for tests of joining a guild."""
 
 import asyncio
 from typing import Any
@@ -27,7 +27,7 @@ async def form_errors(app: AppHarness, name: str, who: int, body: Any, **more: A
 
 
 async def create_accounts(app: AppHarness, first: int = DAN, count: int = 2) -> list[int]:
-    """Create accounts that are no members."""
+    """Create accounts that are not members."""
     ids = list(range(first, first + count))
     await app.leader.save([User(id=each, username=f"u{each}") for each in ids])
     return ids

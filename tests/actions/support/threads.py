@@ -34,7 +34,7 @@ async def edit_thread(app: AppHarness, who: int, thread_id: int, **body: Any) ->
 
 
 async def archive_and_evict(app: AppHarness, thread_id: int) -> None:
-    """Archive a thread, and let it leave the snapshot."""
+    """Archive a thread, and evict it from the snapshot."""
     await edit_thread(app, ANN, thread_id, archived=True)
     for _ in range(2):
         app.leader.archived_threads.unload(app.leader.aggregates.values())

@@ -57,7 +57,7 @@ def outlooks(actions: list[Any]) -> list[tuple[str, str]]:
 
 
 async def undo(app: AppHarness, who: int = ANN, **body: object) -> Any:
-    """Take actions back; without a choice, all of cat's."""
+    """Undo the selected actions, or all of cat's."""
     app.clock.seconds += 2
     chosen = body if "action_ids" in body else {"user_id": str(CAT), **body}
     return await app.call("undo_moderator_actions", who, chosen, **GUILD_PARAMS)
@@ -95,7 +95,7 @@ async def capture_state(app: AppHarness) -> dict[str, Any]:
 
 
 async def expire(app: AppHarness) -> None:
-    """Let the time pass for which deleted things are kept, and erase them."""
+    """Advance past the retention period, and erase what was deleted."""
     app.clock.seconds += WEEK_S + 1
     await erase_expired(app.leader)
     await wait_for_deletions(app)

@@ -1,4 +1,4 @@
-"""E-mail addresses, password resets and warnings, with a real mail server on loopback."""
+"""Email addresses, password resets and warnings, with a real mail server on loopback."""
 
 from collections.abc import AsyncGenerator
 from sqlite3 import IntegrityError
@@ -45,7 +45,7 @@ async def box(app: AppHarness) -> AsyncGenerator[Mailbox]:
 async def register_confirmed(
     app: AppHarness, box: Mailbox, name: str = "dan", address: str = ADDRESS
 ) -> str:
-    """Register a person with a confirmed address, and return the token."""
+    """Register a user with a confirmed address, and return the token."""
     token = await register(app, name)
     await call_with_token(app, token, "update_my_user", {"email": address, "password": PASSWORD})
     await send_due_emails(app.leader)
@@ -73,7 +73,7 @@ async def test_an_address_is_confirmed_by_its_link(app: AppHarness, box: Mailbox
     link = link_in(letter).partition("#verify=")[2]
     assert link in text_of(letter, "html")
     app.take_events()
-    for _ in range(2):  # Email programs may open a link before the person does.
+    for _ in range(2):  # Email programs may open a link before the user does.
         await call_with_token(app, None, "verify_email", {"token": link})
     assert app.take_events() == ["USER_UPDATE"]
     me = await call_with_token(app, token, "get_my_user")
@@ -340,7 +340,7 @@ async def test_rejected_and_expired_emails_leave_the_queue(app: AppHarness, box:
 
 
 async def test_an_email_that_stays_in_the_queue_is_sent_once(app: AppHarness, box: Mailbox) -> None:
-    """A full disk can refuse to delete a letter that was sent."""
+    """A full disk can refuse to delete an email that was sent."""
     token = await register(app, "dan")
     await call_with_token(app, token, "update_my_user", {"email": ADDRESS, "password": PASSWORD})
 

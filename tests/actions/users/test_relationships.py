@@ -1,4 +1,4 @@
-"""Friends, friend requests and blocked users: permissions and events; in one Runtime and in two."""
+"""Friends, friend requests and blocked users: permissions and events."""
 
 import asyncio
 from collections.abc import AsyncIterator

@@ -28,7 +28,7 @@ def told(app: AppHarness) -> list[tuple[int, str, Any]]:
 
 
 async def wrong(app: AppHarness, name: str, body: Any, **params: int | str) -> Any:
-    """Return the form errors of a refused call by ann."""
+    """Return the form errors of a rejected call by ann."""
     with pytest.raises(ApiError) as caught:
         await app.call(name, ANN, body, **params)
     assert caught.value.error is INVALID_FORM

@@ -1,4 +1,4 @@
-"""Calls in private channels: starting, joining, ringing, ending, and permissions."""
+"""Calls in DMs: starting, joining, ringing, ending, and permissions."""
 
 import asyncio
 from typing import Any
@@ -40,7 +40,7 @@ async def hang_up(app: AppHarness, who: int, channel: int) -> None:
 
 
 async def snapshot(app: AppHarness, channel: int) -> Snapshot:
-    """Return the private channel as the entry process sees it."""
+    """Return the DM as the entry process sees it."""
     found = (await app.entry.load_aggregate(channel)).snapshot
     assert found is not None
     return found

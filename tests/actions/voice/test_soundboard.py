@@ -1,4 +1,4 @@
-"""The soundboard, in one Runtime and in two."""
+"""The soundboard."""
 
 import io
 import wave

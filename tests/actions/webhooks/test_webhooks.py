@@ -40,7 +40,7 @@ CHANGED = ["WEBHOOKS_UPDATE", "GUILD_AUDIT_LOG_ENTRY_CREATE"]
 
 
 class Hook:
-    """A webhook, and the calls of somebody who has its token."""
+    """A webhook, and the calls of someone who has its token."""
 
     def __init__(self, app: AppHarness, shown: Any) -> None:
         self.app, self.shown, self.id = app, shown, int(shown["id"])
@@ -240,7 +240,7 @@ async def test_everyone_is_mentioned_only_if_the_channel_allows_it(
     at = int((await hook.post())["id"])
     assert not (await hook.call("update_webhook_message", edit, message_id=at))["mention_everyone"]
 
-    # People cannot write here, so only webhooks and privileged roles get this right.
+    # Users cannot write here, so only webhooks and privileged roles get this right.
     await allow(app, TEXT, GUILD, P.MENTION_EVERYONE, P.SEND_MESSAGES)
     assert await mentions(allowed_mentions=asked) == (True, 1, 1)
     assert await mentions() == (False, 0, 1)

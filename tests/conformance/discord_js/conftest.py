@@ -1,4 +1,4 @@
-"""An unmodified discord.js in a process of its own, and a new guild for each test."""
+"""An unmodified discord.js in a separate process, and a new guild for each test."""
 
 import asyncio
 import json
@@ -156,13 +156,13 @@ class JsGuildEnv:
         return await node.do("run", **self.at, code=code, values=values)
 
     async def say(self, who: Client, content: str) -> str:
-        """Send a message as a person; return its ID."""
+        """Send a message as a user; return its ID."""
         answer = await who.post(f"/channels/{self.channel}/messages", {"content": content})
         assert answer.status == 200, answer.body
         return answer.body["id"]
 
     async def close(self) -> None:
-        """Log everybody out."""
+        """Log everyone out."""
         for node in self.nodes:
             await node.end()
         for client in (self.ann, self.bob, self.account):

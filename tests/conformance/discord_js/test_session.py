@@ -140,7 +140,7 @@ async def socket_activated_env(tmp_path: Path) -> AsyncIterator[JsGuildEnv]:
 
 
 async def test_a_session_resumes_after_a_normal_restart(socket_activated_env: JsGuildEnv) -> None:
-    """discord.js ends its session if a connection is refused, so the socket stays open."""
+    """discord.js ends its session if a connection is rejected, so the socket stays open."""
     guild_env = socket_activated_env
     node = await guild_env.node()
     for number in range(5):

@@ -108,7 +108,7 @@ class Bot(discord.Client):
 class PyGuildEnv:
     """A new guild for one test. `ann` owns it, `bob` is a member, and tests add bots.
 
-    All guilds of a server have the same two people.
+    All guilds of a server have the same two users.
     """
 
     def __init__(self, server: Server) -> None:
@@ -122,7 +122,7 @@ class PyGuildEnv:
         server.join(self.guild_id, self.bob.name)
 
     def create_user(self, name: str) -> Client:
-        """Create a person."""
+        """Create a user."""
         client = self.server.create_user(f"{name}{next(_names)}")
         self.clients.append(client)
         return client
@@ -168,7 +168,7 @@ class PyGuildEnv:
         return channel
 
     async def say(self, who: Client, content: str, **more: Any) -> int:
-        """Send a message as a person; return its ID."""
+        """Send a message as a user; return its ID."""
         answer = await who.post(
             f"/channels/{self.channel_id}/messages", {"content": content, **more}
         )
@@ -176,7 +176,7 @@ class PyGuildEnv:
         return int(answer.body["id"])
 
     async def close(self) -> None:
-        """Log everybody out."""
+        """Log everyone out."""
         for bot in self.bots:
             await bot.end()
         for client in self.clients:

@@ -97,7 +97,7 @@ async def test_bots_cannot_be_in_groups(guild_env: PyGuildEnv) -> None:
 
 
 async def test_the_icon_of_a_group_has_a_url(guild_env: PyGuildEnv) -> None:
-    """Bots cannot be in groups, so discord.py reads the data that a person got."""
+    """Bots cannot be in groups, so discord.py reads the data that a user got."""
     bot = await guild_env.bot()
     cat = guild_env.create_user("cat")
     guild_env.server.join(guild_env.guild_id, cat.name)

@@ -1,4 +1,4 @@
-"""discord.py hears of a bot that a person adds with the library's link, and removes it."""
+"""discord.py hears of a bot that a user adds with the library's link, and removes it."""
 
 from urllib.parse import urlsplit
 

@@ -1,4 +1,4 @@
-"""discord.py manages the welcome screen, the onboarding, the vanity address and pauses."""
+"""discord.py manages the welcome screen, the onboarding, the vanity URL and pauses."""
 
 from datetime import timedelta
 

@@ -49,7 +49,7 @@ def traced() -> tuple[Counter[int], aiohttp.TraceConfig]:
 
 
 async def messages(guild_env: PyGuildEnv, of_each: int = 5) -> list[int]:
-    """Return messages of two people."""
+    """Return messages of two users."""
     return [
         await guild_env.say(who, "x")
         for who in (guild_env.ann, guild_env.bob)

@@ -27,7 +27,7 @@ async def tcp_proxy(server: Server, monkeypatch: pytest.MonkeyPatch) -> AsyncIte
 
 @pytest.fixture
 async def proxied_guild(server: Server, tcp_proxy: TcpProxy) -> AsyncIterator[PyGuildEnv]:
-    """A new guild whose bots use the cable. Its people connect directly."""
+    """A new guild whose bots use the cable. Its users connect directly."""
     made = PyGuildEnv(server)
     yield made
     await made.close()
@@ -56,7 +56,7 @@ async def fragile_env(
 
 
 async def say(guild_env: PyGuildEnv, numbers: range) -> None:
-    """Send numbered messages as a person."""
+    """Send numbered messages as a user."""
     for number in numbers:
         await guild_env.say(guild_env.bob, str(number))
 
@@ -135,7 +135,7 @@ async def test_a_session_resumes_after_a_normal_restart(fragile_env: PyGuildEnv)
 
 
 async def test_no_message_is_lost_over_a_restart(fragile_env: PyGuildEnv) -> None:
-    """A person writes until refused, then repeats unacknowledged messages."""
+    """A user writes until rejected, then repeats unacknowledged messages."""
     guild_env = fragile_env
     server = guild_env.server
     bot = await guild_env.bot()

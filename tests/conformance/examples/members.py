@@ -15,7 +15,6 @@ Json = dict[str, Any]
 TIMEOUT_S = 90.0
 """Timeout for a bot's start or answer, in seconds."""
 POLL_INTERVAL_S = 0.05
-"""Pause between two looks at the events, in seconds."""
 HEARTBEAT_S = 20.0
 COMMAND, COMPONENT, AUTOCOMPLETE, MODAL = 2, 3, 4, 5
 EPHEMERAL, LOADING = 1 << 6, 1 << 7
@@ -65,7 +64,7 @@ class File:
 
 
 class MemberClient:
-    """A connected person in one channel of a guild."""
+    """A connected user in one channel of a guild."""
 
     def __init__(self, client: Client, guild_id: int, channel_id: int) -> None:
         self.client = client
@@ -124,7 +123,7 @@ class MemberClient:
         return [text(event) or event for event in self.events(*names)]
 
     async def reads(self, words: str = "") -> Json:
-        """Return the first message of somebody else, new or edited, that contains `words`."""
+        """Return the first message of someone else, new or edited, that contains `words`."""
         return await self.notices(
             lambda message: message["author"]["id"] != self.id and words in text(message),
             *MESSAGE_EVENTS,
@@ -175,7 +174,7 @@ class MemberClient:
         return [choice["name"] for choice in answer["choices"]]
 
     async def apply(self, name: str, target_id: str) -> Json:
-        """Run a command from the menu of a person or message; return the answer."""
+        """Run a command from the menu of a user or message; return the answer."""
         request = _command_reference(await self.command(name))
         request["data"]["target_id"] = target_id
         return await self._interact(COMMAND, request)

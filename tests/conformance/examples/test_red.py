@@ -1,4 +1,4 @@
-"""Red-DiscordBot works for an hour with synchronised slash commands.
+"""Red-DiscordBot works for an hour with synchronized slash commands.
 
 `HEARTH_RED_MINUTES` sets another duration.
 """

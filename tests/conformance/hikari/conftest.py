@@ -85,13 +85,13 @@ class HikariGuildEnv:
         return bot
 
     async def say(self, who: Client, content: str) -> int:
-        """Send a message as a person; return its ID."""
+        """Send a message as a user; return its ID."""
         answer = await who.post(f"/channels/{self.channel}/messages", {"content": content})
         assert answer.status == 200, answer.body
         return int(answer.body["id"])
 
     async def close(self) -> None:
-        """Log everybody out."""
+        """Log everyone out."""
         for bot in self.bots:
             await bot.bot.close()
         for client in self.clients:
@@ -116,14 +116,14 @@ async def guild_env(server: Server) -> AsyncIterator[HikariGuildEnv]:
 
 @pytest.fixture
 async def tcp_proxy(server: Server) -> AsyncIterator[TcpProxy]:
-    """A cable to the server."""
+    """A proxy to the server whose connections a test can cut."""
     async with TcpProxy(server.port) as laid:
         yield laid
 
 
 @pytest.fixture
 async def proxied_guild(server: Server, tcp_proxy: TcpProxy) -> AsyncIterator[HikariGuildEnv]:
-    """A new guild whose bots use the cable. Its people connect directly."""
+    """A new guild whose bots connect through the proxy. Its users connect directly."""
     made = HikariGuildEnv(server, tcp_proxy.url)
     yield made
     await made.close()

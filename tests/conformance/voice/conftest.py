@@ -205,7 +205,7 @@ def secure(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Server, P
     tls = data / "tls"
     made = json.loads(done.stdout)
     env = {"HEARTH_TLS_CERTIFICATE": made["certificate"], "HEARTH_TLS_KEY": made["key"]}
-    # discord.js ends its session if a connection is refused, so the socket stays open during
+    # discord.js ends its session if a connection is rejected, so the socket stays open during
     # restarts.
     running = SocketActivatedServer(data, **env)
     running.start()

@@ -1,4 +1,4 @@
-"""Encrypted backups at every kind of place: new files only, tests, thinning, and failures."""
+"""Encrypted backups at every destination: increments, verification, pruning and failures."""
 
 import asyncio
 import hashlib
@@ -42,7 +42,7 @@ NONE_KEPT = {"keep_days": 0, "keep_weeks": 0, "keep_months": 0}
 
 
 class BackupEnv:
-    """A server's data, and the place of its backups, whose objects are in `folder`."""
+    """A server's data, and the destination of its backups, whose objects are in `folder`."""
 
     def __init__(self, runtime: Runtime, root: Path) -> None:
         self.runtime, self.root, self.data = runtime, root, root / "data"

@@ -1,6 +1,4 @@
-"""Blob stores: tests for every `BlobStore`, on disk, in memory and in a bucket, and then tests of
-files on disk.
-"""
+"""The `BlobStore` contract on disk, in memory and in S3, and details of the disk store."""
 
 import asyncio
 import os

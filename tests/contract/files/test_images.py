@@ -1,4 +1,4 @@
-"""The processes that read images: cleaning, refusals, limits, variants and their cache."""
+"""The processes that read images: cleaning, rejections, limits, variants and their cache."""
 
 import asyncio
 import zlib

@@ -240,7 +240,7 @@ async def test_an_incomplete_backup_raises_an_alert(site):
 
 
 def allow_downloads(provider, limit):
-    """Refuse the downloads of people's files beyond a limit. Return the list of the others."""
+    """Refuse the downloads of users' files beyond a limit. Return the list of the others."""
     served = []
 
     def capped(request):

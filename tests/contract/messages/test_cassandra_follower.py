@@ -1,4 +1,4 @@
-"""A node that follows the messages of another one in a real Cassandra, and takes them over."""
+"""A standby node follows the leader's messages in a real Cassandra, and takes over."""
 
 import asyncio
 import time
@@ -37,7 +37,7 @@ class Nodes:
         self.followers: list[Follower] = []
 
     async def own(self, data: Path, lease: int, owns: Callable[[], bool] = lambda: True) -> LmdbLog:
-        """Open the messages as the owner."""
+        """Open the messages as the leader."""
         log = await open_messages(
             data,
             self.address,
@@ -109,7 +109,7 @@ async def test_messages_of_many_channels_share_requests_without_a_warning(nodes:
 
 
 async def test_a_follower_takes_over_under_load(nodes: Nodes) -> None:
-    """It begins with an empty disk, and has every message that the owner has acknowledged."""
+    """It begins with an empty disk, and has every message that the leader has acknowledged."""
     first = await nodes.own(nodes.first, 1)
     acknowledged: list[int] = []
     is_over = False
@@ -226,7 +226,7 @@ async def test_late_rows_of_a_former_leader_are_ignored(nodes: Nodes) -> None:
 
 
 async def test_the_search_index_of_a_follower_never_sees_the_last_row(nodes: Nodes) -> None:
-    """The owner can still replace this row, and no later row would correct the index."""
+    """The leader can still replace this row, and no later row would correct the index."""
     log = await nodes.own(nodes.first, 1)
     follower = nodes.follow(nodes.second)
     await wait_until(lambda: follower.fault is None)

@@ -1,4 +1,4 @@
-"""Patient entries of the message log wait for an urgent one, and share its flush to disk."""
+"""Deferred log entries wait for an urgent one, and share its flush to disk."""
 
 import asyncio
 import threading

@@ -110,7 +110,7 @@ async def test_an_older_result_does_not_hide_a_newer_change(disk: Rig):
 
 
 async def test_an_invalid_entry_does_not_affect_its_batch(disk: Rig):
-    # LMDB refuses keys above 511 bytes. The transaction fails, and each entry is tried alone.
+    # LMDB rejects keys above 511 bytes. The transaction fails, and each entry is tried alone.
     futures = [
         disk.create(1, 1),
         disk.create(1, 2, nonce=b"x" * 600),

@@ -1,4 +1,4 @@
-"""Reads that share their statements give each caller the same as a read alone."""
+"""Batched reads give each caller the same result as a single read."""
 
 import asyncio
 import threading

@@ -1,4 +1,4 @@
-"""Migrations: data of earlier versions can be opened, and data of newer ones is refused."""
+"""Migrations: data of earlier versions can be opened, and data of newer ones is rejected."""
 
 import asyncio
 import os
@@ -219,7 +219,7 @@ async def test_a_full_disk_at_the_start_is_reported(
 
 
 async def test_earlier_accounts_begin_with_their_latest_trace_as_visit(tmp_path: Path) -> None:
-    """Otherwise the first prune after an upgrade would remove people who come every day."""
+    """Otherwise the first prune after an upgrade would remove users who come every day."""
     old = sqlite3.connect(tmp_path / "old.db")
     old.executescript((GOLDEN_SCHEMAS / "0036_welcome.sql").read_text("utf-8"))
     old.execute("UPDATE token_uses SET used_at_ms = ?", (21_000 * DAY_MS,))

@@ -1,4 +1,4 @@
-"""Hearth works through PgBouncer in session mode, and refuses its other modes."""
+"""Hearth works through PgBouncer in session mode, and rejects its other modes."""
 
 import os
 import subprocess

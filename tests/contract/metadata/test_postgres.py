@@ -86,7 +86,7 @@ def relay() -> Iterator[Relay]:
 
 @pytest.mark.parametrize("cut", ["before", "after"])
 async def test_a_lost_commit_is_settled(relay: Relay, cut: str) -> None:
-    """The caller learns what the database knows, and a refused change was not made."""
+    """The caller learns what the database knows, and a rejected change was not made."""
     address = server().create().replace(str(server().port), str(relay.port))
     directory = await open_store(address)
     relay.cut = cut

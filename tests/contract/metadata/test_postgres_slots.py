@@ -1,4 +1,4 @@
-"""Slots in PostgreSQL: a node that lost its slot writes nothing more."""
+"""Fencing in PostgreSQL: a node that lost its slot can no longer write."""
 
 import asyncio
 import socket
@@ -48,7 +48,7 @@ async def places(address: str) -> AsyncIterator[PostgresSlotStore]:
 
 
 async def own(address: str, epoch: int) -> SqlMetadataStore:
-    """Open the metadata as the owner of the slot."""
+    """Open the metadata as the leader of the slot."""
     engine = PostgresEngine(address, "cluster", new=epoch == 1, fence=FencingToken(0, epoch))
     return await SqlMetadataStore.open_engine(engine)
 

@@ -1,4 +1,4 @@
-"""The replies of email providers: which letters are kept, and when the operators get an alert."""
+"""The replies of email providers: which emails are kept, and when the operators get an alert."""
 
 import asyncio
 

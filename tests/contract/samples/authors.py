@@ -1,4 +1,4 @@
-"""Test data of the people of an imported guild, in which no field has its default."""
+"""Sample imported authors, in which no field has its default."""
 
 from msgspec import Struct
 from msgspec.structs import replace

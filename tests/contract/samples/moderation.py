@@ -1,4 +1,4 @@
-"""Test data of what moderators keep of people, in which no field has its default."""
+"""Sample moderation records, in which no field has its default."""
 
 from msgspec import Struct
 from msgspec.structs import replace

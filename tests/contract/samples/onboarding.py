@@ -1,4 +1,4 @@
-"""Test data of what newcomers meet, in which no field has its default."""
+"""Sample onboarding data, in which no field has its default."""
 
 from msgspec import Struct
 from msgspec.structs import replace

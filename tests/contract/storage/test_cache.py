@@ -1,4 +1,4 @@
-"""The port `SharedCache` in memory and in Redis, and the counters that are kept on it."""
+"""The `SharedCache` contract in memory and in Redis, and the counters stored in it."""
 
 import secrets
 import signal

@@ -304,7 +304,7 @@ async def test_a_crashed_process_is_restarted(apart: MediaEnv) -> None:
 
 
 def test_orders_for_a_process_that_just_ended_raise_no_error() -> None:
-    """The server's event loop is uvloop, which refuses writes to a closed socket."""
+    """The server's event loop is uvloop, which rejects writes to a closed socket."""
 
     async def crash() -> None:
         media_env = MediaEnv("apart")

@@ -36,7 +36,7 @@ async def _choose(page: Page, item: str) -> None:
 async def test_all_daily_tasks_work_by_keyboard(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:
-    """Log in, chat, search, create a channel and a role, invite people, and log out."""
+    """Log in, chat, search, create a channel and a role, invite users, and log out."""
     bob = clients("bob")
     guild = (await bob.get("/users/@me/guilds")).body[0]["id"]
     channel = (await bob.get(f"/guilds/{guild}")).body["system_channel_id"]

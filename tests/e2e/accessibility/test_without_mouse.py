@@ -1,4 +1,4 @@
-"""The scenarios of rooms and of the moderator's desk once more: by keyboard alone, and by touch.
+"""Repeats the chat and moderation scenarios by keyboard alone, and by touch.
 
 The fixtures replace Playwright's mouse. A click becomes keys or a tap, and a right click becomes
 the menu key or a long press.

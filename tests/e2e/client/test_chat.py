@@ -1,4 +1,4 @@
-"""The web client: two people chat in two browsers, also while the server restarts."""
+"""The web client: two users chat in two browsers, also while the server restarts."""
 
 import asyncio
 import base64
@@ -51,11 +51,11 @@ async def test_two_users_chat(server: Server, browser: Browser) -> None:
     await ann.page.keyboard.type("hi")
     await expect(ann.page.locator("[data-composer]")).to_have_value("hi")
     await ann.page.locator("[data-composer]").fill("")
-    # A reload keeps the log-in and the place.
+    # A reload keeps the login and the place.
     await ann.page.reload()
     await ann.connected()
     await ann.expect_messages(["hello bob", hostile, "and more"])
-    # A log-out leads to the log-in form.
+    # A log-out leads to the login form.
     await ann.page.get_by_role("button", name="Settings").click()
     async with ann.page.expect_response("**/auth/logout"):
         await ann.page.get_by_role("button", name="Log out").click()
@@ -66,7 +66,7 @@ async def test_two_users_chat(server: Server, browser: Browser) -> None:
 
 
 async def test_no_message_is_lost_if_the_server_crashes(server: Server, browser: Browser) -> None:
-    """After a kill and a restart, both people reconnect, and no message is lost or doubled."""
+    """After a kill and a restart, both users reconnect, and no message is lost or doubled."""
     ann, bob = await _both(browser, server)
     said: dict[WebUser, list[str]] = {ann: [], bob: []}
     down: asyncio.Future[int] | None = None
@@ -94,7 +94,7 @@ async def test_no_message_is_lost_if_the_server_crashes(server: Server, browser:
     for reader, name in ((ann, "ann"), (bob, "bob")):
         assert [text for text in shown if text.startswith(name)] == said[reader]
     await bob.expect_messages(shown)
-    # A person who connects later sees the same messages.
+    # A user who connects later sees the same messages.
     late = await WebUser.open(browser, server, "ann")
     await late.go("Den")
     await expect(late.page.locator("article").last).to_be_visible()
@@ -160,7 +160,7 @@ async def test_closing_the_window_keeps_drafts_and_unsent_messages(
 async def test_messages_can_be_answered_edited_pinned_and_deleted(
     server: Server, browser: Browser
 ) -> None:
-    """Reply, edit, react, pin and delete by keyboard. The other person sees each step."""
+    """Reply, edit, react, pin and delete by keyboard. The other user sees each step."""
     ann, bob = await _both(browser, server)
     keys = ann.page.keyboard
     await bob.say("first")
@@ -211,7 +211,7 @@ async def test_messages_can_be_answered_edited_pinned_and_deleted(
 
 
 async def test_unread_mentions_are_equal_on_two_devices(server: Server, browser: Browser) -> None:
-    """A mention counts on both devices of a person, and reading it on one clears both."""
+    """A mention counts on both devices of a user, and reading it on one clears both."""
     ann = await WebUser.open(browser, server, "ann")
     other = await WebUser.open(browser, server, "ann")
     bob = await WebUser.open(browser, server, "bob")

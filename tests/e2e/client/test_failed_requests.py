@@ -1,4 +1,4 @@
-"""Failed requests and awkward moments, which must not cost the person their place or their text."""
+"""Failed requests and races never lose the user's position or draft."""
 
 import asyncio
 from collections.abc import Callable

@@ -1,4 +1,4 @@
-"""The web client in Firefox: text, and voice with people in Chromium."""
+"""The web client in Firefox: text, and voice with users in Chromium."""
 
 import asyncio
 from collections import Counter
@@ -214,7 +214,7 @@ async def test_users_in_firefox_and_chromium_hear_and_see_each_other(
     await seen(of_ann, range(100, 400))
     await hears(ann, 880)
     await bob.hears(440)
-    # A person who leaves is not seen or heard any more.
+    # A user who leaves is not seen or heard any more.
     await ann.click("button", "Leave voice")
     await bob.hears()
     await expect(bob.voice("General", "ann")).to_have_count(0)
@@ -329,7 +329,7 @@ async def test_lost_video_packets_are_sent_again(firefox: Firefox, blank: str) -
 async def test_a_direct_call_works_between_firefox_and_chromium(
     server: Server, browser: Browser, firefox: Firefox, clients: Callable[[str], Client]
 ) -> None:
-    """Media goes directly both ways, and through the server after one person forbids it."""
+    """Media goes directly both ways, and through the server after one user forbids it."""
     assert await asyncio.to_thread(server.stop) == 0
     server.env["HEARTH_VOICE_P2P"] = "true"
     await asyncio.to_thread(server.start)

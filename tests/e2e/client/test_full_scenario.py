@@ -62,7 +62,7 @@ async def _moderate(page: Page, name: str, deed: str, reason: str) -> None:
     await dialog.get_by_label("Reason").fill(reason)
     await dialog.get_by_role("button", name=deed, exact=True).click()
     await expect(dialog).to_have_count(0)
-    # The profile closes if its person left.
+    # The profile closes if its user left.
     await page.keyboard.press("Escape")
     await expect(_profile_of(page, name)).to_have_count(0)
 
@@ -100,7 +100,7 @@ async def test_a_new_server_becomes_a_community_with_a_bot(
     await expect(link).to_have_count(0)
     if narrow:
         await owner.page.keyboard.press("Escape")
-    # A second person joins with the invite, and a bot joins.
+    # A second user joins with the invite, and a bot joins.
     context = await browser.new_context(**screen)
     guest = WebUser(await context.new_page())
     await guest.page.goto(invite)

@@ -27,7 +27,7 @@ async def test_members_read_and_mute_what_they_choose(
     await ann.post(f"/channels/{direct}/messages", {"content": "psst"})
     choose = page.get_by_role("menuitem")
 
-    # The category has a menu for everybody.
+    # The category has a menu for everyone.
     await reader.go("Den")
     tree = page.get_by_role("navigation", name="Channels")
     await expect(tree.get_by_role("link", name="kiln, 1 mention")).to_be_visible()

@@ -1,4 +1,4 @@
-"""The web client while its server is away, and after an update of the server."""
+"""The web client during a server outage, and after a server update."""
 
 import asyncio
 import hashlib
@@ -24,7 +24,7 @@ READY = "navigator.serviceWorker.ready.then(() => true)"
 
 
 async def _open(browser: Browser, server: Server, name: str) -> WebUser:
-    """Return a person whose service worker is ready."""
+    """Return a user whose service worker is ready."""
     reader = await WebUser.open(browser, server, name, service_workers="allow")
     await reader.page.evaluate(READY)
     return reader
@@ -148,7 +148,7 @@ GONE = """async () => {
 async def test_images_are_shown_without_a_server(
     server: Server, browser: Browser, clients: Clients
 ) -> None:
-    """Avatars, icons and images in messages stay until the person logs out."""
+    """Avatars, icons and images in messages stay until the user logs out."""
     ann, bob = clients("ann"), clients("bob")
     guild = (await ann.get("/users/@me/guilds")).body[0]["id"]
     general = (await ann.get(f"/guilds/{guild}")).body["system_channel_id"]
@@ -306,7 +306,7 @@ async def test_users_learn_what_they_lost_while_away(
 async def test_texts_leave_a_browser_whose_session_somebody_ended(
     server: Server, browser: Browser, clients: Clients
 ) -> None:
-    """They stay if the server has merely lost the session, until the person logs in again."""
+    """They stay if the server has merely lost the session, until the user logs in again."""
     reader, ann = await WebUser.open(browser, server, "ann"), clients("ann")
     page = reader.page
     await reader.go("Den")

@@ -11,7 +11,7 @@ from tests.support.harness import Client, Server
 
 
 async def channel_of(ann: Client) -> tuple[str, str]:
-    """Return the first community of a person, and its main channel."""
+    """Return the first community of a user, and its main channel."""
     guild = (await ann.get("/users/@me/guilds")).body[0]["id"]
     return guild, (await ann.get(f"/guilds/{guild}")).body["system_channel_id"]
 
@@ -89,7 +89,7 @@ async def test_changes_before_the_connection_are_shown(
 
 
 async def test_an_old_token_leads_to_the_log_in(server: Server, browser: Browser) -> None:
-    """The server refuses the early connection and the early request."""
+    """The server rejects the early connection and the early request."""
     reader = await WebUser.open(browser, server, "ann")
     await reader.page.evaluate("localStorage.setItem('hearth.token', JSON.stringify('MQ.x.y'))")
     await reader.page.goto(f"{server.url}/channels/1/2")

@@ -81,7 +81,7 @@ IS_BACK = (
 async def test_an_update_keeps_everything_typed(
     server: Server, browser: Browser, clients: Callable[[str], Client], tmp_path: Path, workers: str
 ) -> None:
-    """The page offers the newer client to people who use it, and loads it by itself when hidden."""
+    """The page offers the newer client to users who use it, and loads it by itself when hidden."""
     release = await asyncio.to_thread(_release, tmp_path / "release")
     bob = clients("bob")
     guild = (await bob.get("/users/@me/guilds")).body[0]["id"]

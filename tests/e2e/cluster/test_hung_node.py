@@ -69,7 +69,7 @@ def nodes(tmp_path: Path, s3: S3Server, roles: tuple[str, ...]) -> Iterator[list
 async def in_call(
     browser: Browser, nodes: list[Node], recipe: ProxyCommand, *, with_room: bool
 ) -> AsyncGenerator[tuple[Speaker, Node, Proxy]]:
-    """Yield a browser in a call, and the node of its gateway connection, which is not the owner.
+    """Yield a browser in a call, and the node of its gateway connection, which is not the leader.
 
     With `with_room`, that node carries the call, and two bots talk. Otherwise the call is silent.
     """
@@ -115,7 +115,7 @@ async def test_the_call_goes_on_before_the_proxy_notices(
         before, log = await cat.connections(), (await wait_for_leader(nodes)).log
         async with take_down(own, "freeze"):
             await cat.until(f"connections.length > {before} && {SOUND}")
-            # The owner ended the session, not the proxy. nginx never even notices.
+            # The leader ended the session, not the proxy. nginx never even notices.
             assert GIVEN_UP in log.read_text()
             await cat.is_in()
 

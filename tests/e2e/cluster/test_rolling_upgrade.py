@@ -1,4 +1,4 @@
-"""Real clients talk through HAProxy, while one node after the other is stopped and started."""
+"""Real clients keep chatting through HAProxy during a rolling restart."""
 
 import asyncio
 import os
@@ -46,7 +46,7 @@ FORMER = Path(os.environ.get("HEARTH_FORMER", ROOT)).resolve()
 """A checkout of another version, after `make setup`. The long run changes to it and back."""
 
 STEP_S = 0.5
-"""Pause of a bot after each step, in seconds. The person needs three times as long."""
+"""Pause of a bot after each step, in seconds. The user needs three times as long."""
 
 BETWEEN_S = 20.0
 """Time between two restarts of the long run, in seconds."""

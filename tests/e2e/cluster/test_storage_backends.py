@@ -1,4 +1,4 @@
-"""The scenarios of rooms and of the moderator's desk once more, on PostgreSQL, Cassandra and S3."""
+"""Repeats the chat and moderation scenarios on PostgreSQL, Cassandra and S3."""
 
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -16,7 +16,7 @@ pytestmark = pytest.mark.slow
 
 @pytest.fixture
 def server(tmp_path: Path, s3: S3Server) -> Iterator[Server]:
-    """A node that cannot become the owner, with ann and bob in a guild."""
+    """A node that cannot become the leader, with ann and bob in a guild."""
     roles = "jobs", "voice", "gateway,rest,voice"
     with three_nodes(tmp_path, s3, roles=roles, front=2) as nodes:
         node = nodes[2]

@@ -1,4 +1,4 @@
-"""The way into a community in the web client: its editors, a newcomer, and a raid alarm."""
+"""Onboarding in the web client: its editors, a new member, and a raid alarm."""
 
 from collections.abc import Callable
 

@@ -246,7 +246,7 @@ async def test_an_operator_manages_users_and_communities(
     server.admin_call("remove_operator", {"user": "ann"})
     await tour.shows("This page is for operators")
     await tour.check("closed")
-    # The browser logs the refusals that ask for the proof, and the wrong password.
+    # The browser logs the rejections that ask for the proof, and the wrong password.
     assert tour.faults + [fault for fault in ann.faults if "status of 40" not in fault] == []
 
 

@@ -1,4 +1,4 @@
-"""An owner restores a lost server and rolls an upgrade back, with a browser alone."""
+"""An operator restores a lost server and rolls back an upgrade in the browser."""
 
 import asyncio
 import re

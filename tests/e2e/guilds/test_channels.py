@@ -1,4 +1,4 @@
-"""The channel list of the web client: people who can manage channels change their order."""
+"""The channel list of the web client: users who can manage channels change their order."""
 
 from collections.abc import Callable
 
@@ -13,7 +13,7 @@ Clients = Callable[[str], Client]
 async def test_channels_are_put_in_order(
     server: Server, browser: Browser, clients: Clients
 ) -> None:
-    """Channels move by keyboard, menu and drag. The other person sees it, and can't do it."""
+    """Channels move by keyboard, menu and drag. The other user sees it, and can't do it."""
     client = clients("ann")
     guild = (await client.get("/users/@me/guilds")).body[0]["id"]
     for each in (await client.get(f"/guilds/{guild}/channels")).body:
@@ -37,7 +37,7 @@ async def test_channels_are_put_in_order(
         await reader.go("Den")
 
     async def stand(*names: str) -> None:
-        """Wait until both people see these categories and channels in this order."""
+        """Wait until both users see these categories and channels in this order."""
         for tree in trees:
             await expect(tree.locator("h2 button, li a")).to_have_text([*names])
 
@@ -83,7 +83,7 @@ async def test_channels_are_put_in_order(
     await bob.page.get_by_role("button", name="More options for kiln").click()
     await expect(bob.page.get_by_role("menuitem", name="Notifications")).to_be_visible()
     await expect(bob.page.get_by_role("menuitem", name="Move up")).to_have_count(0)
-    # If the server refuses, the old order comes back.
+    # If the server rejects, the old order comes back.
     everyone = {"type": 0, "allow": "0", "deny": str(1 << 4)}
     owner = server.admin_call("create_user", {"username": "olga", "password": PASSWORD})["id"]
     server.join(int(guild), "olga")

@@ -1,4 +1,4 @@
-"""The first evening of a community: its creation, the invite, the checklist and the settings."""
+"""Creating a community: the first invite, the checklist and the settings."""
 
 import asyncio
 import re

@@ -1,4 +1,4 @@
-"""People of an imported community: the greeting page, the proofs, and the settings."""
+"""Users of an imported community: the greeting page, the proofs, and the settings."""
 
 import re
 from collections.abc import Iterator
@@ -26,7 +26,7 @@ def discord() -> Iterator[FakeDiscord]:
 
 @pytest.fixture
 def server(tmp_path: Path, seeded_data: Path, discord: FakeDiscord) -> Iterator[Server]:
-    """A server with two workers, on which people can log in with the stand-in."""
+    """A server with two workers, on which users can log in with the fake."""
     settings = discord.settings() | {
         "HEARTH_SERVER_WORKERS": "2",
         "HEARTH_IMPORTS_DISCORD_CLIENT_ID": discord.client_id,
@@ -41,7 +41,7 @@ def server(tmp_path: Path, seeded_data: Path, discord: FakeDiscord) -> Iterator[
 
 
 async def move(server: Server, discord: FakeDiscord) -> None:
-    """Import the stand-in's community for ann."""
+    """Import the fake's community for ann."""
     at = {
         "id": server.admin_call("check_import", {"kind": "discord", "token": discord.token})["id"]
     }
@@ -125,7 +125,7 @@ async def test_every_proof_and_the_page_of_administrators(
     await page.goto(re.findall(r"<(\S+)>", discord.direct.pop()[1])[0])
     await look(page, "Welcome back, Gus")
 
-    # bob joins and logs in with the stand-in, then enters a code for a second account.
+    # bob joins and logs in with the fake, then enters a code for a second account.
     bob = await WebUser.open(browser, server, "bob")
     page = bob.page
     await page.goto(url)

@@ -1,4 +1,4 @@
-"""The screens that bring a community over, and the page that exports one."""
+"""The screens for importing and exporting a community."""
 
 import asyncio
 import random
@@ -35,7 +35,7 @@ async def _shows(page: Page, heading: str) -> None:
 
 
 def _faults(reader: WebUser) -> list[str]:
-    """Return the page's errors, without refusals such as the one that asks for a proof."""
+    """Return the page's errors, without rejections such as the one that asks for a proof."""
     return [fault for fault in reader.faults if "status of 4" not in fault]
 
 

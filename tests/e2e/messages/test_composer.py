@@ -1,4 +1,4 @@
-"""The composer: what a person types goes where they see it, and nowhere else."""
+"""The composer: what a user types goes where they see it, and nowhere else."""
 
 import asyncio
 from collections.abc import Callable
@@ -125,7 +125,7 @@ async def test_uploads_wait_with_their_message(
     await expect(waiting).to_contain_text("Not sent. large.bin")
     await waiting.get_by_role("button", name="Discard").click()
     assert reader.faults == []
-    # "Edit" puts a refused message back into the composer, with its files.
+    # "Edit" puts a rejected message back into the composer, with its files.
     refusal = {"code": 50013, "message": "Missing Permissions"}
     await page.route("**/messages", lambda route: route.fulfill(status=403, json=refusal))
     await picker.set_input_files(files=[small])  # type: ignore[list-item]

@@ -1,4 +1,4 @@
-"""Messages as people read them: directions, names, files, images, and keys that act on them."""
+"""Messages as users read them: directions, names, files, images, and keys that act on them."""
 
 import asyncio
 from collections.abc import Callable
@@ -217,7 +217,7 @@ async def test_copying_without_the_clipboard_api(
 async def test_saving_an_edit_does_not_move_the_focus(
     server: Server, browser: Browser, clients: Clients
 ) -> None:
-    """A person goes on while the server saves, and keeps the focus when it answers."""
+    """A user goes on while the server saves, and keeps the focus when it answers."""
     client = clients("ann")
     guild, channel = await _place(client)
     for text in ("first", "secnod"):

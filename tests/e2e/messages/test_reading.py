@@ -1,4 +1,4 @@
-"""Reading messages: the people behind reactions, code, and images that still load."""
+"""Reading messages: the users behind reactions, code, and images that still load."""
 
 import asyncio
 from collections.abc import Callable

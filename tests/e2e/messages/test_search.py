@@ -40,7 +40,7 @@ async def _talk(clients: Clients) -> tuple[Client, Client, str, str, list[str]]:
 async def test_messages_are_found_by_keyboard(
     server: Server, browser: Browser, clients: Clients
 ) -> None:
-    """Search for a word and a person, change pages and the order, and jump to a message."""
+    """Search for a word and a user, change pages and the order, and jump to a message."""
     ann, _, guild, general, ids = await _talk(clients)
     reader = await WebUser.open(browser, server, "bob", viewport={"width": 1440, "height": 800})
     page, keys = reader.page, reader.page.keyboard

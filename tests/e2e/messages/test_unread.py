@@ -25,7 +25,7 @@ async def _channels(
 async def test_messages_are_marked_as_unread(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:
-    """The other sessions of the person follow at once."""
+    """The other sessions of the user follow at once."""
     guild, found = await _channels(
         clients("ann"), clients("bob"), ["kiln"], ["one", "two", "three"]
     )

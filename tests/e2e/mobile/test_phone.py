@@ -167,7 +167,7 @@ async def test_other_apps_share_with_a_channel(
     await expect(composer).to_have_value(text)
     attached = page.get_by_role("list", name="Attached files").get_by_role("listitem")
     await expect(attached.get_by_role("textbox")).to_have_count(2)
-    # Only the person sends it.
+    # Only the user sends it.
     guild = (await clients("ann").get("/users/@me/guilds")).body[0]["id"]
     channel = (await clients("ann").get(f"/guilds/{guild}")).body["system_channel_id"]
     path = f"/channels/{channel}/messages"

@@ -25,7 +25,7 @@ async def test_a_rule_a_report_and_an_appeal(
     ann, inspector = await WebUser.open(browser, server, "ann"), Inspector()
     page = ann.page
 
-    # A rule is refused with the place of its fault, runs dry, and is saved.
+    # A rule is rejected with the place of its fault, runs dry, and is saved.
     await page.goto(f"{server.url}/settings/guild/{guild}/automod")
     await page.get_by_role("region", name="Custom words").get_by_role("button").click()
     await page.get_by_label("Words", exact=True).fill("dog, cat")
@@ -70,7 +70,7 @@ async def test_a_rule_a_report_and_an_appeal(
     await expect(page.get_by_text("The moderators reviewed it and took no action.")).to_be_visible()
     await button(page, "Close settings").click()
 
-    # A banned person reads the reason and appeals.
+    # A banned user reads the reason and appeals.
     await owner.call("PUT", f"/guilds/{guild}/bans/{bob_id}", headers={"X-Audit-Log-Reason": "Ads"})
     await button(bob.page, "See the reason and appeal").click()
     await expect(bob.page.get_by_text("Reason for the ban: Ads")).to_be_visible()
@@ -80,6 +80,6 @@ async def test_a_rule_a_report_and_an_appeal(
     await button(page, "Review").click()
     await button(page, "Accept and unban").click()
     await expect(bob.page.get_by_text("Your ban from Den was lifted")).to_be_visible()
-    # The browser logs each refusal, such as those of the pattern and of the message.
+    # The browser logs each rejection, such as those of the pattern and of the message.
     logged = [each for each in (*ann.faults, *bob.faults) if "status of 400" not in each]
     assert logged == inspector.faults == []

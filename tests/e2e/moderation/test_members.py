@@ -1,4 +1,4 @@
-"""A moderator's day in the web client: members page, panel for a person, prune and permissions."""
+"""Moderation in the web client: members page, member details, pruning and permissions."""
 
 import sqlite3
 from collections.abc import Callable
@@ -39,7 +39,7 @@ async def test_a_moderator_finds_users_and_checks_permissions(
     def button(name: str):
         return page.get_by_role("button", name=name, exact=True)
 
-    # From a name in a message to its permissions, and into that person's view.
+    # From a name in a message to its permissions, and into that user's view.
     await (
         page.locator("[data-timeline]").get_by_role("button", name="bob").last.click(button="right")
     )
@@ -155,7 +155,7 @@ async def test_each_change_of_permissions_has_a_dry_run(
 async def test_actions_of_the_members_page_can_be_undone(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:
-    """The panel opens from the audit log and the bans. A prune removes the people that it named."""
+    """The panel opens from the audit log and the bans. A prune removes the users that it named."""
     server.create_user("cat")
     ann, bob = clients("ann"), clients("bob")
     guild = (await ann.get("/users/@me/guilds")).body[0]["id"]

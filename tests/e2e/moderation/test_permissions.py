@@ -1,4 +1,4 @@
-"""Rights in the web client: no slip deletes, opens or overwrites anything."""
+"""Permission screens: no misclick deletes, exposes or overwrites anything."""
 
 import re
 from collections.abc import Callable
@@ -158,7 +158,7 @@ async def test_a_category_dialog_lists_the_affected_channels(
 async def test_unsaved_role_changes_are_kept(
     server: Server, browser: Browser, clients: Clients
 ) -> None:
-    """They outlive a look at another role, and a change by somebody else is named and kept."""
+    """They outlive a look at another role, and a change by someone else is named and kept."""
     ann, bob = clients("ann"), clients("bob")
     guild = (await ann.get("/users/@me/guilds")).body[0]["id"]
     me = (await bob.get("/users/@me")).body["id"]

@@ -81,7 +81,7 @@ async def test_an_owner_takes_back_what_a_moderator_did(
     await expect(page.get_by_text("ann restored the role Crew")).to_be_visible()
     assert reader.faults == inspector.faults == []
 
-    # People who only manage channels find the page too.
+    # Users who only manage channels find the page too.
     await ann.patch(f"{at}/roles/{crew}", {"permissions": "16"})
     reader = await WebUser.open(browser, server, "cat")
     page = reader.page

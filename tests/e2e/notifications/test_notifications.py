@@ -61,7 +61,7 @@ async def _open(server: Server, browser: Browser) -> WebUser:
     await ann.page.evaluate("navigator.serviceWorker.ready.then(() => true)")
     await ann.page.reload()
     await ann.connected()
-    # The page starts its worker, and then leaves it the texts in the person's language.
+    # The page starts its worker, and then leaves it the texts in the user's language.
     await _becomes(ann.page, "async () => await caches.match('/person') !== undefined", True)
     return ann
 
@@ -134,7 +134,7 @@ async def test_one_of_two_windows_notifies(
     assert len(asked) == 3
     await ann.go("Den")
     await _shows(ann.page, [])
-    # The person reads the channel now.
+    # The user reads the channel now.
     await bob.say("and more")
     await ann.expect_messages([*said, "and more"])
     assert len(asked) == 3
@@ -172,7 +172,7 @@ async def test_many_channels_share_a_notification(
 async def test_messages_read_elsewhere_do_not_count(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:
-    """Check the number in a notification after the person read on her phone during an outage."""
+    """Check the number in a notification after the user read on her phone during an outage."""
     ann, bob = await _open(server, browser), clients("bob")
     page, line = ann.page, ann.page.locator("[data-connection]")
     guild = (await bob.get("/users/@me/guilds")).body[0]["id"]

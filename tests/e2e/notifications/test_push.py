@@ -25,7 +25,7 @@ async def test_firefox_shows_a_notification_of_a_closed_tab(tmp_path: Path) -> N
         host = service.url.removeprefix("http://")
         server = Server(tmp_path / "data", HEARTH_OUTSIDE_ALLOWED_HOSTS=host).start()
         ann, bob = server.create_user("ann", PASSWORD), server.create_user("bob")
-        # Only people who share a community can write to each other.
+        # Only users who share a community can write to each other.
         server.join(server.guild("Den", "ann")[0], "bob")
         settings = {
             "dom__push__connection__enabled": True,

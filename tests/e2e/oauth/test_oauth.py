@@ -1,4 +1,4 @@
-"""A person logs in to a dashboard, adds its bot, limits and removes the bot, and revokes access."""
+"""A user logs in to a dashboard, adds its bot, limits and removes the bot, and revokes access."""
 
 import os
 import re

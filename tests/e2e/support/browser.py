@@ -1,4 +1,4 @@
-"""People who use the web client, each in a browser context of their own."""
+"""Users of the web client, each in a separate browser context."""
 
 import asyncio
 import json
@@ -62,7 +62,7 @@ expect.set_options(timeout=TIMEOUT_MS)
 
 
 class WebUser:
-    """A person who uses the client."""
+    """A user who uses the client."""
 
     def __init__(self, page: Page) -> None:
         self.page = page
@@ -73,7 +73,7 @@ class WebUser:
 
     def _console(self, message: ConsoleMessage) -> None:
         # A stopped server is not an error of the page, nor is a worker that the test does without.
-        # Neither is a notice that arrives after the person has lost its channel.
+        # Neither is a notice that arrives after the user has lost its channel.
         known = (
             "net::ERR_",
             "WebSocket is closed before the connection is established",
@@ -101,7 +101,7 @@ class WebUser:
         url: str = "",
         **context: Any,
     ) -> "WebUser":
-        """Somebody who has logged in here before; `script` runs before the page's own.
+        """Someone who has logged in here before; `script` runs before the page's own.
 
         `host` is another name for the server's, and `url` the address of a proxy.
         `service_workers="allow"` starts the service worker, which loads all files of the client.
@@ -121,7 +121,7 @@ class WebUser:
         return made
 
     async def log_in(self, name: str, password: str = PASSWORD) -> None:
-        """Fill in the log-in form by keyboard. The first field has the focus."""
+        """Fill in the login form by keyboard. The first field has the focus."""
         await expect(self.page.get_by_label("Username", exact=True)).to_be_focused()
         await self.page.keyboard.type(name)
         await self.page.keyboard.press("Tab")
@@ -137,7 +137,7 @@ class WebUser:
         await expect(line).to_have_attribute("data-connection", "ready", timeout=2 * TIMEOUT_MS)
 
     async def go(self, guild: str) -> None:
-        """Open a guild from the column of communities."""
+        """Open a guild from the sidebar."""
         rail = self.page.get_by_role("navigation", name="Communities")
         await rail.get_by_role("link", name=guild).click()
         await expect(self.page.locator("[data-composer]")).to_be_visible()
@@ -172,7 +172,7 @@ async def wait_for_history(page: Page) -> None:
 
 
 async def wait_for_paint(page: Page) -> None:
-    """Wait until the page has drawn its changes. Only then everything is at its place."""
+    """Wait for the next paint, after which the layout is final."""
     frame = "new Promise(done => requestAnimationFrame(() => requestAnimationFrame(done)))"
     await page.evaluate(frame)
 

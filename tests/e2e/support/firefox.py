@@ -41,7 +41,7 @@ _KEYS |= {"F6": "\ue036"}
 
 
 class Firefox:
-    """A running Firefox. Raises RuntimeError if the browser refuses a command."""
+    """A running Firefox. Raises RuntimeError if the browser rejects a command."""
 
     def __init__(self, socket: aiohttp.ClientWebSocketResponse) -> None:
         self._socket = socket

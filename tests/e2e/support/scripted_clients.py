@@ -38,7 +38,7 @@ class ScriptedClient(ABC):
 
     @abstractmethod
     def script(self, word: str) -> AsyncIterator[Event]:
-        """Do each step once, and yield the event that everybody must get for it."""
+        """Do each step once, and yield the event that everyone must get for it."""
 
     def hear(self, payload: dict[str, Any]) -> None:
         """Record a payload of the gateway."""
@@ -171,7 +171,7 @@ class DiscordJsClient(ScriptedClient):
 
 
 class WebClient(ScriptedClient):
-    """A person with the web client, in a channel where nobody else moves the messages."""
+    """A user with the web client, in a channel where nobody else moves the messages."""
 
     name = "web"
 

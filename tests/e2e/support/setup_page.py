@@ -1,4 +1,4 @@
-"""Walks through the setup of a new server in a browser, as its owner and the first guest do."""
+"""Walks through a new server's setup in a browser, as the operator and a first guest."""
 
 import contextlib
 import os
@@ -20,7 +20,7 @@ DOMAIN = "hearth.test"
 
 @contextlib.asynccontextmanager
 async def browser_with_ca(browser: Browser, root: Path, home: Path) -> AsyncIterator[Browser]:
-    """Start another browser whose user, with the folder `home`, has installed an authority."""
+    """Start another browser that trusts a CA, with `home` as its home directory."""
     if shutil.which("certutil") is None:
         pytest.skip("certutil is missing")
     _install(root, home / ".pki" / "nssdb")
@@ -83,7 +83,7 @@ async def create_community(
 
 
 async def set_up_and_chat(browser: Browser, link: str) -> tuple[WebUser, WebUser]:
-    """Set a server up by its link, invite a guest, and exchange messages. Return both people.
+    """Set a server up by its link, invite a guest, and exchange messages. Return both users.
 
     The server needs the settings of `setup_env(pebble)`, and `browser` must trust `pebble.root`.
     """

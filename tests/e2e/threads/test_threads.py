@@ -221,7 +221,7 @@ async def test_links_search_and_inbox_lead_into_archived_threads_on_a_phone(
     await mention.get_by_role("button", name="Jump").tap()
     await expect(title).to_have_text("Named")
 
-    # The thread stays on screen in a new session, and goes when the person is removed.
+    # The thread stays on screen in a new session, and goes when the user is removed.
     assert server.stop() == 0
     server.start()
     await bob.connected()

@@ -1,4 +1,4 @@
-"""The first three minutes in a browser: from the printed link to people who talk over HTTPS."""
+"""The first three minutes in a browser: from the printed link to users who talk over HTTPS."""
 
 import re
 import socket

@@ -1,4 +1,4 @@
-"""Passkeys, single sign-on, the second factor, the export and the deletion, as people use them."""
+"""Passkeys, single sign-on, the second factor, the export and the deletion, as users use them."""
 
 import json
 import re

@@ -1,4 +1,4 @@
-"""An e-mail address, and a password that is reset by email, from start to end in the browser."""
+"""Adding an email address and resetting a password in the browser."""
 
 import asyncio
 import base64

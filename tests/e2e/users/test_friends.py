@@ -13,7 +13,7 @@ from tests.support.harness import PASSWORD, Client, Server, poll_until
 
 
 async def befriend(one: Client, other: Client) -> None:
-    """Make two people friends."""
+    """Make two users friends."""
     ids = [(await each.get("/users/@me")).body["id"] for each in (one, other)]
     await one.put(f"/users/@me/relationships/{ids[1]}", json={})
     await other.put(f"/users/@me/relationships/{ids[0]}", json={})
@@ -56,7 +56,7 @@ async def test_a_custom_status_is_shown_until_its_end(
     await ann.connected()
     await expect(own).to_contain_text("Do not disturb")
     await expect(own).to_contain_text("Baking")
-    # The dialog offers the present end first.
+    # The dialog offers the current end first.
     await own.click()
     await page.get_by_role("menuitem", name="Edit custom status").click()
     await expect(page.get_by_label("Clear after")).to_have_value(re.compile(r"^\d{4}-.*T"))

@@ -1,4 +1,4 @@
-"""The way in: log in, create an account, and claim, invite and reset links."""
+"""Logging in, registering, and claim, invite and password reset links."""
 
 import asyncio
 from collections.abc import Callable
@@ -19,7 +19,7 @@ async def an_invite(ann: Client) -> str:
 
 
 async def visitor(browser: Browser) -> WebUser:
-    """Return a person with a new browser profile."""
+    """Return a user with a new browser profile."""
     return WebUser(await (await browser.new_context()).new_page())
 
 
@@ -38,7 +38,7 @@ async def test_a_wrong_password_shows_one_message(server: Server, browser: Brows
     await expect(page.get_by_label("Username")).to_have_count(0)
     await page.get_by_role("button", name="Log in").click()
     await expect(page.get_by_label("Username")).to_be_visible()
-    # The log-in leads to the page that was asked for.
+    # The login leads to the page that was asked for.
     await page.goto(f"{server.url}/settings/appearance")
     await reader.log_in("ann")
     await expect(page.get_by_role("heading", name="Appearance")).to_be_visible()

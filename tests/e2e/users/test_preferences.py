@@ -1,4 +1,4 @@
-"""Daily habits in the web client: language, folders, themes, keys and notes."""
+"""User preferences in the web client: language, folders, themes, shortcuts and notes."""
 
 from collections.abc import Callable
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""People in the web client: the user menu, profiles and their editor, activities, and the rail."""
+"""Users in the web client: the user menu, profiles and their editor, activities, and the rail."""
 
 import re
 from collections.abc import Callable

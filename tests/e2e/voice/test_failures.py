@@ -74,7 +74,7 @@ LEVEL = """() => {
 
 
 async def level(person: Speaker, wanted: Callable[[float], bool]) -> float:
-    """Wait until a person hears this volume."""
+    """Wait until a user hears this volume."""
     last = 0.0
     try:
         async with asyncio.timeout(WAIT_S):
@@ -145,7 +145,9 @@ REFUSES = """() => {
 async def test_an_unavailable_microphone_is_explained(
     server: Server, browser: Browser, rooms: tuple[str, str]
 ) -> None:
-    """It can be refused, in use or missing. A microphone that is plugged in later is used
+    """It can be rejected, in use or missing.
+
+    A microphone that is plugged in later is used
     automatically.
     """
     ann = await Speaker.come(browser, server, "ann", 440)

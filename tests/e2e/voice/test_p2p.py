@@ -100,7 +100,7 @@ SEEN = """async () => {
   }
   return found;
 }"""
-"""For each video of the other person: its connection, and the number of complete frames."""
+"""For each video of the other user: its connection, and the number of complete frames."""
 
 VIDEO = """async () => {
   const found = [];
@@ -128,7 +128,7 @@ MUTE_DIRECT = """async () => {
 
 @pytest.fixture
 def server(tmp_path: Path) -> Iterator[Server]:
-    """Start a server that allows direct calls, with three people in a guild."""
+    """Start a server that allows direct calls, with three users in a guild."""
     if not (DIST / "index.html").exists():
         pytest.skip("the web client is not built: make setup")
     running = Server(tmp_path / "data", HEARTH_VOICE_P2P="true").start()
@@ -175,7 +175,7 @@ async def is_direct(*people: Speaker) -> None:
 
 
 def direct(connection: int) -> bool:
-    """Return whether a connection leads to the other person."""
+    """Return whether a connection leads to the other user."""
     return connection > 0
 
 
@@ -274,7 +274,7 @@ async def test_a_direct_call_switches_to_the_server_without_gaps(
     await ann.until(f"by({SCREEN_HZ}) > 0")
     await is_direct(ann, bob)
 
-    # When a third person joins, all media goes through the server first.
+    # When a third user joins, all media goes through the server first.
     cat = await clients("cat").connect()
     await cat.send(4, {"guild_id": None, "channel_id": group})
     for who in (ann, bob):
@@ -288,7 +288,7 @@ async def test_a_direct_call_switches_to_the_server_without_gaps(
     await ann.until(f"by({SCREEN_HZ}) > 0")
     found["the third left"] = await silence(ann, bob)
 
-    # One person forbids direct calls, and allows them again.
+    # One user forbids direct calls, and allows them again.
     await bob.page.get_by_role("button", name="Stop sharing").click()
     await choose(bob, on=False)
     for who in (ann, bob):

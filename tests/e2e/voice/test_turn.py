@@ -34,7 +34,7 @@ def relay(tmp_path: Path) -> Iterator[int]:
 
 @pytest.fixture
 def server(tmp_path: Path, relay: int) -> Iterator[Server]:
-    """Start a server that uses the relay, with two people in a guild."""
+    """Start a server that uses the relay, with two users in a guild."""
     if not (DIST / "index.html").exists():
         pytest.skip("the web client is not built: make setup")
     running = Server(

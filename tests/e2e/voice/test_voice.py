@@ -1,4 +1,4 @@
-"""Voice in the web client: people in several browsers hear and see each other."""
+"""Voice in the web client: users in several browsers hear and see each other."""
 
 import asyncio
 import os
@@ -112,7 +112,7 @@ NOTE_WORDS = """() => {
 
 
 class Speaker(WebUser):
-    """A person with a tone as their voice."""
+    """A user with a tone as their voice."""
 
     @classmethod
     async def come(
@@ -124,7 +124,7 @@ class Speaker(WebUser):
         trouble: str = "",
         **context: Any,
     ) -> "Speaker":
-        """Open the guild as a person. `trouble` is a JavaScript function that changes
+        """Open the guild as a user. `trouble` is a JavaScript function that changes
         the browser.
         """
         script = f"({MEDIA})({hertz});" + (f"({trouble})();" if trouble else "")
@@ -164,7 +164,7 @@ class Speaker(WebUser):
             raise AssertionError(f"hears {last}, not {wanted}; {self.faults}") from None
 
     async def plays(self, volume: float) -> None:
-        """Wait until a person is played at this volume, from 0 to 1."""
+        """Wait until a user is played at this volume, from 0 to 1."""
         played: list[float] = []
         try:
             async with asyncio.timeout(WAIT_S):
@@ -175,7 +175,7 @@ class Speaker(WebUser):
             raise AssertionError(f"plays at {played}, not {volume}") from None
 
     async def sees(self, picture: Locator) -> None:
-        """Wait until a person's video has arrived."""
+        """Wait until a user's video has arrived."""
         width = 0
         async with asyncio.timeout(WAIT_S):
             while not width:
@@ -202,7 +202,7 @@ class Speaker(WebUser):
         await self.until(f"connections.length > {connections} && ({MOVING})()")
 
     def voice(self, channel: str, name: str) -> Locator:
-        """Return a person's entry below a channel."""
+        """Return a user's entry below a channel."""
         line = self.page.locator("li[data-place]").filter(
             has=self.page.get_by_role("link", name=re.compile(f"^{channel}, (voice|live stage)"))
         )
@@ -230,17 +230,17 @@ async def test_two_users_talk_and_a_moderator_mutes_and_moves_them(
     await bob.join("Kitchen")
     await ann.hears(880)
     await bob.hears(440)
-    # Each person sees the other one and who is speaking.
+    # Each user sees the other one and who is speaking.
     await expect(ann.voice("Kitchen", "bob")).to_have_attribute("data-speaking", "true")
     await expect(bob.voice("Kitchen", "ann")).to_have_attribute("data-speaking", "true")
-    # A muted person is not heard, and everyone sees the mute.
+    # A muted user is not heard, and everyone sees the mute.
     await ann.page.keyboard.press("Control+Shift+M")
     await bob.hears()
     await expect(bob.voice("Kitchen", "ann")).to_have_accessible_name(re.compile("^ann ?, muted$"))
     await expect(bob.voice("Kitchen", "ann")).not_to_have_attribute("data-speaking", "true")
     await ann.page.keyboard.press("Control+Shift+M")
     await bob.hears(440)
-    # A person muted by a moderator is not heard, either.
+    # A user muted by a moderator is not heard, either.
     await ann.voice("Kitchen", "bob").click()
     profile = ann.page.get_by_role("dialog", name="bob's profile")
     await profile.get_by_role("button", name="More").click()
@@ -248,7 +248,7 @@ async def test_two_users_talk_and_a_moderator_mutes_and_moves_them(
     await ann.hears()
     await ann.page.get_by_role("menuitemcheckbox", name="Mute for everyone", checked=True).click()
     await ann.hears(880)
-    # A moved person continues in the other, empty channel.
+    # A moved user continues in the other, empty channel.
     await ann.page.get_by_role("menuitem", name="Move to").click()
     await ann.page.get_by_role("menuitem", name="Attic").click()
     await expect(ann.voice("Attic", "bob")).to_be_visible()
@@ -258,7 +258,7 @@ async def test_two_users_talk_and_a_moderator_mutes_and_moves_them(
     await ann.join("Attic")
     await ann.hears(880)
     await bob.hears(440)
-    # A person who leaves disappears for everyone.
+    # A user who leaves disappears for everyone.
     await bob.page.get_by_role("button", name="Disconnect").click()
     await expect(ann.voice("Attic", "bob")).to_have_count(0)
     await ann.hears()
@@ -322,7 +322,7 @@ async def test_push_to_talk_and_volume_per_user(
         await mute.click()
         await bob.plays(volume)
     await bob.page.keyboard.press("Escape")
-    # In this channel, everybody but the owner must use push-to-talk.
+    # In this channel, everyone but the owner must use push-to-talk.
     await bob.page.keyboard.press("Escape")
     await bob.page.get_by_role("button", name="Settings", exact=True).click()
     await bob.page.get_by_role("link", name="Voice").click()
@@ -572,7 +572,7 @@ async def test_voice_reconnects_after_disconnects_and_restarts(
         await asyncio.to_thread(server.start)
         await ann.hears(880)
         await bob.hears(440)
-        # Nobody had to click, including people who watch a screen.
+        # Nobody had to click, including users who watch a screen.
         for each, connections in zip((ann, bob), before, strict=True):
             await each.sees_again(connections)
         await ann.until(f"({APART})()")

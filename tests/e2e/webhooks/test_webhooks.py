@@ -1,4 +1,4 @@
-"""Webhooks in the web client: from their creation to the remedies for a leaked address."""
+"""Webhooks in the web client: creating one, and recovering from a leaked URL."""
 
 from collections.abc import Callable
 from typing import Any

@@ -37,7 +37,7 @@ async def sftp(tmp_path: Path) -> AsyncIterator[SftpServer]:
 
 
 def typed(sftp: SftpServer) -> dict[str, Any]:
-    """Return the place as an operator types it. The console takes no SSH key."""
+    """Return the destination as an operator types it. The console takes no SSH key."""
     settings = sftp.settings()
     return {
         "backups.place": settings["place"],

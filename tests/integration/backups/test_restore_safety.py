@@ -1,4 +1,4 @@
-"""Restores and rollbacks keep objections and backups safe, and tell of all that has failed."""
+"""Restores and rollbacks preserve objections and backups, and report every failure."""
 
 import shutil
 import sqlite3

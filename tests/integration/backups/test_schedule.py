@@ -57,7 +57,7 @@ def hours_ago() -> str:
 
 
 class BackupEnv:
-    """A server with one person and one channel, and a folder for its backups."""
+    """A server with one user and one channel, and a folder for its backups."""
 
     def __init__(self, root: Path) -> None:
         self.root, self.place, self.key = root, root / "place", root / "private.key"
@@ -99,7 +99,9 @@ class BackupEnv:
         return None
 
     async def require_restored(self, **env: str) -> Server:
-        """Restore the newest backup with only the place and the key, and read it as a member."""
+        """Restore the newest backup with only the destination and the key, and read it as a
+        member.
+        """
         again = self.root / "again"
         done("restore", "--place", self.place, "--key", self.key, "--data", again, **env)
         assert open_to_others(again) == []
@@ -262,7 +264,7 @@ async def test_files_of_a_bucket_are_in_the_backup_and_age_opens_it(
 
 
 async def test_a_backup_that_hangs_ends_with_its_server(backup_env: BackupEnv) -> None:
-    """The place blocks as a lost network share does: its first object is a pipe."""
+    """The destination blocks as a lost network share does: its first object is a pipe."""
     await backup_env.begin()
     server, pipe = backup_env.server, backup_env.place / "backups" / "owner.json"
     pipe.parent.mkdir(parents=True)

@@ -25,7 +25,7 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
 
 
 async def logged(guild_env: GuildEnv, bot: Client, refusals: int) -> list[dict[str, Any]]:
-    """Return a bot's log, as soon as all workers have stored this number of refusals."""
+    """Return a bot's log, as soon as all workers have stored this number of rejections."""
     found: list[dict[str, Any]] = []
 
     async def is_whole() -> bool:

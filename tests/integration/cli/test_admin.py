@@ -204,7 +204,7 @@ def test_sizes_are_printed_with_units(count: int, text: str) -> None:
 
 
 def test_deleting_asks_for_confirmation_in_a_terminal(data: Path) -> None:
-    """People confirm with yes or no. Scripts and `--yes` need no confirmation."""
+    """Users confirm with yes or no. Scripts and `--yes` need no confirmation."""
     words = [sys.executable, "-m", "hearth", "admin", "--data", str(data), "guild", "delete", "Den"]
     controller, terminal = pty.openpty()
     try:

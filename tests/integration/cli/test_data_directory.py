@@ -80,7 +80,7 @@ def test_creating_the_first_user_creates_the_data_directory(tmp_path: Path) -> N
 
 
 def create(data: Path, name: str = "ann") -> None:
-    """Create a person without a server."""
+    """Create a user without a server."""
     command = ("admin", "--data", data, "user", "create", name, "--password-stdin")
     done = hearth(*command, stdin=PASSWORD)
     assert done.returncode == 0, done

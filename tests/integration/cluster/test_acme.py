@@ -1,4 +1,4 @@
-"""A cluster gets one certificate from a real test authority, whichever node that reaches."""
+"""A cluster gets one certificate from a real test CA, whichever node that reaches."""
 
 import asyncio
 import socket
@@ -60,7 +60,7 @@ async def test_the_leader_orders_and_all_nodes_serve(
             node.port = port
             plain = f"{node.host}:{pebble.http_port}" if kind == HTTP_01 else ""
             node.env |= pebble.env | {"HEARTH_TLS_NAMES": NAME, "HEARTH_TLS_REDIRECT": plain}
-        # The authority reaches only the first node, which cannot be the owner.
+        # The authority reaches only the first node, which cannot be the leader.
         front, second, third, late = nodes
         front.env["HEARTH_CLUSTER_ROLES"] = "gateway,rest"
         await start(front, second)

@@ -1,4 +1,4 @@
-"""One of three nodes fails at random, while people write, listen and talk.
+"""One of three nodes fails at random, while users write, listen and talk.
 
 `HEARTH_SEEDS=17,18 make soak ARGS='tests/integration/cluster/test_chaos.py -k random'` repeats
 runs.
@@ -50,7 +50,7 @@ class Plan(NamedTuple):
 
     outage: Outage
     place: int
-    """Counted from the owner."""
+    """Counted from the leader."""
     after_s: float
     lasts_s: float
     """With 0, the failure lasts until the other nodes serve again."""
@@ -135,7 +135,7 @@ async def run(crowd: ClusterGuild, plan: Plan) -> Result:
 @pytest.mark.timeout(300)
 @pytest.mark.parametrize("seed", [0, 4, 5], ids=lambda seed: f"{seed} {Plan.draw(seed)}")
 async def test_a_failure_loses_and_doubles_no_message(crowd: ClusterGuild, seed: int) -> None:
-    """The freeze and the cut outlast the lease, so the owner returns after it was replaced."""
+    """The freeze and the cut outlast the lease, so the leader returns after it was replaced."""
     await run(crowd, Plan.draw(seed))
 
 

@@ -1,4 +1,4 @@
-"""Three nodes that serve one Hearth: all serve people, and each one can be the owner."""
+"""Three nodes that serve one Hearth: all serve users, and each one can be the leader."""
 
 import asyncio
 import json
@@ -67,7 +67,7 @@ def started(tmp_path_factory: pytest.TempPathFactory, s3: S3Server) -> Iterator[
 
 @pytest.fixture
 async def nodes(started: list[Node]) -> list[Node]:
-    """Return the three nodes, once all of them serve people."""
+    """Return the three nodes, once all of them serve users."""
     for node in started[:3]:
         if node.process is None:
             await asyncio.to_thread(node.start)
@@ -86,7 +86,7 @@ def fourth(started: list[Node]) -> Iterator[Node]:
 
 
 class RetryingWriter:
-    """A person who writes to a channel until each message is acknowledged."""
+    """A user who writes to a channel until each message is acknowledged."""
 
     def __init__(self, nodes: list[Node], ann: Client, guild: int, channel: int) -> None:
         self.nodes, self.ann, self.guild = nodes, ann, guild
@@ -94,7 +94,7 @@ class RetryingWriter:
 
     @classmethod
     async def begin(cls, nodes: list[Node]) -> Self:
-        """Create the person and the channel."""
+        """Create the user and the channel."""
         serving, name = await wait_for_leader(nodes), f"ann{next(_names)}"
         ann = await asyncio.to_thread(serving.create_user, name, PASSWORD)
         guild, channel = await asyncio.to_thread(serving.guild, "Den", name)
@@ -122,7 +122,7 @@ async def test_a_private_thread_goes_on_with_the_next_leader(nodes: list[Node]) 
     said = await retry_at_leader(ann, nodes, "POST", talk.place, json={"content": "one"})
     await retry_at_leader(ann, nodes, "PUT", f"{thread}/messages/pins/{said['id']}")
     await retry_at_leader(ann, nodes, "PATCH", thread, json={"archived": True})
-    # The next owner does not have the archived thread in memory.
+    # The next leader does not have the archived thread in memory.
     await asyncio.to_thread(first.kill)
     nodes.remove(first)
     second = await wait_for_leader(nodes)
@@ -413,7 +413,7 @@ async def test_operators_see_the_nodes(nodes: list[Node]) -> None:
 
 
 def _tells_operators(nodes: list[Node]) -> None:
-    """Check what the commands say on a node that is not the owner."""
+    """Check what the commands say on a node that is not the leader."""
     while True:
         for node in nodes:
             before = _state(node)
@@ -432,7 +432,7 @@ def _tells_operators(nodes: list[Node]) -> None:
                 [serves] = [line for line in lines if " serves since " in line]
                 assert serves.split()[1] == before["owner"]
                 assert all("roles gateway rest voice jobs" in line for line in lines)
-                # Only the owner's line does not say whether its workers have an answer yet.
+                # Only the leader's line does not say whether its workers have an answer yet.
                 lags = [re.search(r", lag (\d+) ms$", line) for line in lines if line != serves]
                 assert all(lag and int(lag[1]) < 1000 * STATUS_TIMEOUT_S for lag in lags), lines
                 assert users.returncode == 0
@@ -441,7 +441,7 @@ def _tells_operators(nodes: list[Node]) -> None:
 
 
 def _state(node: Node) -> dict[str, Any]:
-    """Return a node's address, and the owner that it sees."""
+    """Return a node's address, and the leader that it sees."""
     state = json.loads(hearth("cluster", "--json", "--data", node.data, **node.env).stdout)
     return {name: state[name] for name in ("address", "owner", "epoch")}
 
@@ -505,7 +505,7 @@ async def test_settings_of_the_console_reach_all_nodes_and_the_next_leader(
 async def test_a_node_waits_while_the_first_leader_creates_the_server(
     tmp_path: Path, s3: S3Server
 ) -> None:
-    """The database has the server's tables before the owner shares the server with other nodes."""
+    """The database has the server's tables before the leader shares the server with other nodes."""
     first, second, third, _ = await cluster(tmp_path, s3)
     alone = {name: value for name, value in first.env.items() if "_CLUSTER_" not in name}
     assert Server(first.data, **alone).start().stop() == 0

@@ -1,4 +1,4 @@
-"""Three nodes with a real PostgreSQL: one of them owns the slot, and another one replaces it."""
+"""Leader election and failover among three nodes with a real PostgreSQL."""
 
 import asyncio
 
@@ -17,7 +17,7 @@ KEY = ClusterKey("the secret of this cluster")
 
 
 class Machine:
-    """One node. `told` has every owner that it heard of."""
+    """One node. `told` has every leader that it heard of."""
 
     def __init__(self, name: str, address: NodeAddress) -> None:
         self.address, self.tasks = address, BackgroundTasks()
@@ -52,7 +52,7 @@ async def test_another_node_replaces_the_leader() -> None:
         await machine.start(database, addresses[:1])
 
     def agreed() -> bool:
-        """Return whether all nodes know the same owner, and it knows itself."""
+        """Return whether all nodes know the same leader, and it knows itself."""
         known = {
             machine.ownership.owners[0].address for machine in machines if machine.ownership.owners
         }

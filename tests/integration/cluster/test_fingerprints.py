@@ -1,4 +1,4 @@
-"""Events go on before a worker has compared all its copies with a new owner, and none leaks."""
+"""Events go on before a worker has compared all its replicas with a new leader, and none leaks."""
 
 import asyncio
 from collections.abc import AsyncIterator
@@ -48,12 +48,12 @@ async def worker(group: InProcessCluster) -> Follower:
 
 @pytest.fixture
 async def chat(group: InProcessCluster) -> int:
-    """Return a private channel of Ann and Bob. No presence lets an owner load it."""
+    """Return a private channel of Ann and Bob. No presence lets a leader load it."""
     return id_of(await group.gateway_env.call("create_dm", ANN, {"recipient_id": str(BOB)}))
 
 
 async def busy_owner(group: InProcessCluster, worker: Follower) -> asyncio.Lock:
-    """Go on with an owner that loads nothing in the background until the lock is released."""
+    """Go on with a leader that loads nothing in the background until the lock is released."""
     await group.replace_leader()
     await group.owner._load_lock.acquire()
     await worker.reconnect()

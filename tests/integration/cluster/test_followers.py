@@ -1,4 +1,4 @@
-"""The sessions of a cluster's worker that was cut off, or whose owner was replaced."""
+"""The sessions of a cluster's worker that was cut off, or whose leader was replaced."""
 
 import asyncio
 from collections.abc import AsyncIterator
@@ -265,7 +265,7 @@ async def test_the_users_of_a_lost_node_go_offline(
 async def test_a_friend_on_the_node_of_the_leader_goes_offline(
     group: InProcessCluster, worker: Follower, monkeypatch: pytest.MonkeyPatch, seen: str
 ) -> None:
-    """Cat shares no community with Bob. Ann stays online, and two owners follow each other."""
+    """Cat shares no community with Bob. Ann stays online, and two leaders follow each other."""
     monkeypatch.setattr(stale_state, "OFFLINE_DELAY_S", 0.5)
     for friend in ANN, CAT:
         await group.gateway_env.call("create_relationship", BOB, user_id=friend)
@@ -297,7 +297,7 @@ async def test_a_friend_on_the_node_of_the_leader_goes_offline(
 async def test_a_friend_goes_offline_for_a_session_that_has_moved(
     group: InProcessCluster, worker: Follower, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Bob's new worker has started after Cat's log-in. Ann was never online."""
+    """Bob's new worker has started after Cat's login. Ann was never online."""
     monkeypatch.setattr(stale_state, "OFFLINE_DELAY_S", 0.1)
     for friend in ANN, CAT:
         await group.gateway_env.call("create_relationship", BOB, user_id=friend)
@@ -322,7 +322,7 @@ async def test_a_friend_goes_offline_for_a_session_that_has_moved(
 async def test_a_user_with_two_sessions_goes_offline_once(
     group: InProcessCluster, worker: Follower, bob: MemoryClient
 ) -> None:
-    """The new owner knows neither session, and learns of their ends one after the other."""
+    """The new leader knows neither session, and learns of their ends one after the other."""
     tabs = [await worker.connect(ANN), MemoryClient(worker.gateway)]
     tabs[1].say((2, {"token": f"token{ANN}", "properties": {}}))
     await next_event(tabs[1], "SESSIONS_REPLACE")
@@ -351,7 +351,7 @@ async def test_digests_repair_lost_announcements(
     ann = await worker.connect(ANN)
     await repair(worker.gateway, worker.line)
     assert "presences compared" not in caplog.text
-    # The owner believes the opposite of the worker: that Ann is there, and Bob is gone.
+    # The leader believes the opposite of the worker: that Ann is there, and Bob is gone.
     ann.session.present = False
     await worker.gateway.announce(bob.session, gone=True)
     await repair(worker.gateway, worker.line)

@@ -1,4 +1,6 @@
-"""Another node with the role `jobs` searches, reads pages and sends notifications for the owner."""
+"""Another node with the role `jobs` searches, reads pages and sends notifications for the
+leader.
+"""
 
 import asyncio
 import os
@@ -56,7 +58,7 @@ async def _page(request: web.Request) -> web.Response:
 
 
 class Jobs:
-    """Two people at the node without `jobs`, who cause one job at a time."""
+    """Two users at the node without `jobs`, who cause one job at a time."""
 
     def __init__(self, nodes: list[Node], service: PushService) -> None:
         self.nodes, self.service = nodes, service
@@ -170,7 +172,7 @@ async def test_another_node_searches_only_what_the_user_may_read(jobs: Jobs) -> 
     assert (
         await guild_env.ann.post(f"/channels/{staff}/messages", {"content": "plum"})
     ).status == 200
-    # No row of the journal follows this message, so only the owner knows that it stays.
+    # No row of the journal follows this message, so only the leader knows that it stays.
     sent = await guild_env.say(guild_env.ann, "plum cake")
     await jobs.helper_finds("plum", "plum cake")
     await guild_env.ann.call(

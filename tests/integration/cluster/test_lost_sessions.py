@@ -1,4 +1,4 @@
-"""A new owner says soon that a session is lost, but never while its worker can still come."""
+"""A new leader reports lost sessions promptly, but not while their worker can return."""
 
 import asyncio
 from collections.abc import AsyncIterator
@@ -24,7 +24,7 @@ async def group(
 
 
 async def take_over(group: InProcessCluster, crew: int, *workers: Follower) -> None:
-    """Begin a new owner, which only the first of the workers has found."""
+    """Begin a new leader, which only the first of the workers has found."""
     for worker in workers:
         worker.line.join_request = replace(
             worker.line.join_request,

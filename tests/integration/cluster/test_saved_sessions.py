@@ -37,7 +37,7 @@ def nodes(
 
 
 class SessionEnv:
-    """A guild with one connected person on each node."""
+    """A guild with one connected user on each node."""
 
     def __init__(self, nodes: list[Node]) -> None:
         self.nodes = nodes
@@ -56,7 +56,7 @@ class SessionEnv:
         assert set(await asyncio.gather(*(asyncio.to_thread(n.stop) for n in nodes))) == {0}
 
     async def resume(self, at: int) -> Gateway:
-        """Ask the node before a person's first one for the session."""
+        """Ask the node before a user's first one for the session."""
         who, before = self.people[at], self.sessions[at]
         await before.closed()
         await before.close()
@@ -100,7 +100,7 @@ async def test_sessions_survive_a_stop_of_all_nodes(
 ) -> None:
     async def attempt() -> None:
         await visit.connect()
-        # An idle connection delays the owner's stop. The other nodes must vote until then.
+        # An idle connection delays the leader's stop. The other nodes must vote until then.
         await visit.people[nodes.index(await wait_for_leader(nodes))].get("/users/@me")
         await visit.stop(*nodes)
         assert cache.keys("sessions")
@@ -151,7 +151,7 @@ async def test_a_caller_gets_a_new_token(visit: SessionEnv, nodes: list[Node]) -
 async def test_sessions_end_if_they_may_have_missed_a_change(
     visit: SessionEnv, nodes: list[Node], cache: Valkey, change: str
 ) -> None:
-    """An owner of an earlier version raises the epoch, and leaves the saved sessions alone."""
+    """A leader of an earlier version raises the epoch, and leaves the saved sessions alone."""
     await visit.connect()
     last, before = await wait_for_leader(nodes), {*cache.keys("sessions")}
     await visit.stop(*nodes)
@@ -170,7 +170,7 @@ async def test_sessions_end_if_they_may_have_missed_a_change(
 async def test_sessions_survive_an_update_that_changes_the_database(
     visit: SessionEnv, nodes: list[Node], tmp_path: Path
 ) -> None:
-    """Updated nodes take no sessions before the owner is updated too."""
+    """Updated nodes take no sessions before the leader is updated too."""
     await visit.connect()
     code = earlier_versions.next_version(tmp_path, "99.0.0", "CREATE TABLE later (id ID) STRICT;")
     first = await wait_for_leader(nodes)

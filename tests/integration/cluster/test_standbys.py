@@ -35,7 +35,7 @@ def crowd(tmp_path: Path, s3: S3Server, engines: ReplicatedStorage) -> Iterator[
 async def test_the_nodes_go_on_with_the_standby_and_the_replica(
     crowd: ClusterGuild, engines: ReplicatedStorage
 ) -> None:
-    """The owner and the primary of PostgreSQL fail together, as if they had shared a machine."""
+    """The leader and the primary of PostgreSQL fail together, as if they had shared a machine."""
     traffic = await crowd.traffic()
     async with traffic.running():
         await engines.lose_valkey()
@@ -49,7 +49,7 @@ async def test_the_nodes_go_on_with_the_standby_and_the_replica(
 async def test_all_nodes_leave_a_primary_that_hangs(
     crowd: ClusterGuild, engines: ReplicatedStorage
 ) -> None:
-    """The owner writes to the standby, and the workers of each node read from there."""
+    """The leader writes to the standby, and the workers of each node read from there."""
     traffic, owner = await crowd.traffic(), await crowd.at(0)
     ann = crowd.people[0]
 

@@ -1,4 +1,4 @@
-"""Cassandra or PostgreSQL goes away for all three nodes of a cluster, and comes back."""
+"""All three nodes lose Cassandra or PostgreSQL, and recover."""
 
 import asyncio
 import time
@@ -27,11 +27,11 @@ from tests.support.services.s3 import S3Server
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
 OUTAGE_S = DATABASE_TIMEOUT_S + AWAY_S + 3.0
-"""Duration of an outage. An owner that was cut off alone would be replaced in this time."""
+"""Duration of an outage. A leader that was cut off alone would be replaced in this time."""
 
 
 class Scene:
-    """Three nodes, and a person at each of them who writes to one channel."""
+    """Three nodes, and a user at each of them who writes to one channel."""
 
     def __init__(self, nodes: list[Node], first: Node, cables: namespaces.NamespaceBridge) -> None:
         self.nodes, self.owner, self.cables = nodes, first, cables
@@ -78,7 +78,7 @@ class Scene:
         await poll_until(is_over)
 
     async def end(self) -> None:
-        """Check that the owner has stayed, and that the next owner has the same messages."""
+        """Check that the leader has stayed, and that the next leader has the same messages."""
         assert await wait_for_leader(self.nodes) is self.owner
         for who, node in zip(self.people, self.nodes, strict=True):
             assert await node.metric("hearth_cluster_epoch") == self._epoch

@@ -34,7 +34,7 @@ def nodes(tmp_path_factory: pytest.TempPathFactory, s3: S3Server) -> Iterator[li
 
 
 class Call:
-    """A voice channel. Its people connect to the node `near`, and `far` is not the owner either."""
+    """A voice channel. Its users connect to the node `near`, and `far` is not the leader either."""
 
     def __init__(self, nodes: list[Node], owning: Node) -> None:
         self.owner = owning
@@ -65,7 +65,7 @@ class Call:
 
 
 async def in_call(nodes: list[Node], test: Callable[[Call], Awaitable[None]]) -> None:
-    """Run a test while two people talk in a room on the node `far`."""
+    """Run a test while two users talk in a room on the node `far`."""
 
     async def attempt() -> None:
         await wait_connected(nodes)

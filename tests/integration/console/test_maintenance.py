@@ -1,4 +1,4 @@
-"""Settings, figures, backups and restarts from the console, on servers with two workers."""
+"""Settings, statistics, backups and restarts from the console, with two workers."""
 
 import asyncio
 import json

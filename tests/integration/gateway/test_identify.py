@@ -1,4 +1,4 @@
-"""Limits of IDENTIFY, shards, presences, and gateway commands of bots and people."""
+"""Limits of IDENTIFY, shards, presences, and gateway commands of bots and users."""
 
 from typing import Any
 
@@ -22,7 +22,7 @@ BOTS = {"intents": 1}
 
 
 def outcome(client: MemoryClient) -> str | None:
-    """Return READY, or the reason of a refusal: op 9 or a close code."""
+    """Return READY, or the reason of a rejection: op 9 or a close code."""
     names = client.names()
     if client.code is not None:
         return str(client.code)

@@ -41,7 +41,7 @@ pytestmark = pytest.mark.timeout(120 * SOAK)
 
 GUILDS = (1000, 2000)
 CAPPED = 2000
-"""The guild in which bots see no more than the people who added them."""
+"""The guild in which bots see no more than the users who added them."""
 
 PEOPLE, BOTS = range(11, 16), range(21, 25)
 

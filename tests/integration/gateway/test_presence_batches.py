@@ -1,4 +1,4 @@
-"""Presences of many sessions share calls and commits, and everybody sees them in order."""
+"""Presences of many sessions share calls and commits, and everyone sees them in order."""
 
 import asyncio
 import random

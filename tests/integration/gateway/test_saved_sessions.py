@@ -72,7 +72,7 @@ async def test_sessions_resume_after_a_restart_and_others_go_offline(tmp_path: P
 
 
 async def test_all_clients_of_a_user_can_resume_after_a_restart(tmp_path: Path) -> None:
-    """A person can have more windows open than the sessions that clients may leave behind."""
+    """A user can have more windows open than the sessions that clients may leave behind."""
     gateway_env = await GatewayEnv.build()
     token = await gateway_env.create_user(ANN)
     clients = [await gateway_env.connect(token) for _ in range(MAX_DETACHED + 2)]

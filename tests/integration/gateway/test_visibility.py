@@ -512,7 +512,7 @@ async def test_presence_and_typing_in_a_small_guild(watched: Watched) -> None:
         assert told["activities"] == []
     await scene.do("POST", f"/channels/{scene.room}/typing")
     told = await watched.told(presence=True)
-    # The person's other sessions get the event. A bot gets none about itself.
+    # The user's other sessions get the event. A bot gets none about itself.
     assert "dnd" in presences(told["person"], watched.person)
     assert presences(told["bot"], watched.bot) == []
     typing = {kind: [d for t, d in each if t == "TYPING_START"] for kind, each in told.items()}
@@ -547,7 +547,7 @@ async def test_presence_and_typing_in_a_large_guild(watched: Watched) -> None:
             kind: [(t, d) for t, d in events if d.get("guild_id") == str(scene.guild)]
             for kind, events in told.items()
         }
-        # People get only their own events, and bots get the events of all members.
+        # Users get only their own events, and bots get the events of all members.
         assert {d["user"]["id"] for _, d in in_guild["person"]} <= {str(watched.person.id)}
         assert [t for t, _ in in_guild["bot"]].count("TYPING_START") == 1
     finally:

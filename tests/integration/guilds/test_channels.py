@@ -1,4 +1,6 @@
-"""Channels and overwrites over HTTP: parameters, limits, refusals, audit log entries and events."""
+"""Channels and overwrites over HTTP: parameters, limits, rejections, audit log entries and
+events.
+"""
 
 from typing import Any
 

@@ -1,4 +1,4 @@
-"""Members over HTTP: parameters, limits, refusals, audit log entries and events."""
+"""Members over HTTP: parameters, limits, rejections, audit log entries and events."""
 
 from datetime import UTC, datetime, timedelta
 from typing import Any

@@ -1,4 +1,4 @@
-"""Roles over HTTP: parameters, limits, refusals, audit log entries and events."""
+"""Roles over HTTP: parameters, limits, rejections, audit log entries and events."""
 
 from typing import Any
 

@@ -22,7 +22,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
 
 
 class ClaimEnv:
-    """The stand-in's community, which ann owns after an import. bob is a member."""
+    """The fake's community, which ann owns after an import. bob is a member."""
 
     def __init__(self, server: Server, discord: FakeDiscord) -> None:
         self.discord, self.at = discord, f"/guilds/{discord.guild_id}"

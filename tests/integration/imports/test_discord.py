@@ -1,4 +1,4 @@
-"""A community comes over by bot: from the stand-in for Discord, and from another Hearth."""
+"""Importing through a bot, from the fake Discord API and from another Hearth."""
 
 import asyncio
 from collections.abc import AsyncIterator, Iterator
@@ -164,7 +164,7 @@ async def assert_arrived(owner: Client, it: SampleGuild) -> None:
 
 
 async def assert_table(server: Server, it: SampleGuild) -> None:
-    """Let a person join for each column of the table, and compare what they may do and see."""
+    """Let a user join for each column of the table, and compare what they may do and see."""
     head, *rows = [line.split() for line in TABLE.strip().splitlines()]
     guild_id = int(it.guild["id"])
     for column, roles in enumerate(head[1:], 1):

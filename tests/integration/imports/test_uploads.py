@@ -1,4 +1,4 @@
-"""An export of Slack travels through the console of a real server, and becomes a community."""
+"""Uploading and importing a Slack export through the console of a real server."""
 
 import asyncio
 import io

@@ -185,7 +185,7 @@ async def test_dm_changes_while_ready_is_built_are_included(guild_env: GatewayEn
 
 @pytest.fixture
 async def apart() -> object:
-    """Return two Runtimes, where the second follows the first."""
+    """Return two runtimes, where the second follows the first."""
     made = await GatewayEnv.build(2)
     for user_id in (ANN, BOB, CAT):
         await made.create_user(user_id)

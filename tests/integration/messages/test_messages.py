@@ -1,4 +1,4 @@
-"""Messages over HTTP: parameters, limits, refusals, events and reply fields."""
+"""Messages over HTTP: parameters, limits, rejections, events and reply fields."""
 
 from typing import Any
 

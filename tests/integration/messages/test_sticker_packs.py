@@ -1,4 +1,4 @@
-"""The operator offers the stickers of a guild to everybody on the server."""
+"""The operator offers the stickers of a guild to everyone on the server."""
 
 from pathlib import Path
 

@@ -1,4 +1,4 @@
-"""Live sessions of a sanctioned person's bot, in one process and with workers."""
+"""Live sessions of a sanctioned user's bot, in one process and with workers."""
 
 from pathlib import Path
 

@@ -183,7 +183,7 @@ async def test_a_device_that_fails_delays_only_itself(rig: Rig) -> None:
         assert (failed.result, failed.wait_s) == ("later", INITIAL_BACKOFF_S * 2**failures)
         assert (await rig.way().send(rig.device(), NOTICE)).result == "later"
         assert rig.service.posted.empty()
-        # A second device of the same person changes nothing for others.
+        # A second device of the same user changes nothing for others.
         await rig.answered(web.Response(status=500), id=8)
         assert (await rig.way().send(rig.device(id=9, user_id=ANN), NOTICE)).result == "sent"
         rig.service.posted.get_nowait()
@@ -205,7 +205,7 @@ async def test_users_whose_devices_fail_delay_nobody_else(rig: Rig) -> None:
 async def test_a_service_that_fails_for_several_users_gets_single_requests(rig: Rig) -> None:
     for user_id in range(DEGRADED_THRESHOLD):
         await rig.answered(web.Response(status=500), id=100 + user_id, user_id=user_id)
-    # Further devices of these people wait longer with each failure.
+    # Further devices of these users wait longer with each failure.
     for pause_s in (INITIAL_BACKOFF_S, 2 * INITIAL_BACKOFF_S):
         waits = await rig.way().send(rig.device(id=9, user_id=0), NOTICE)
         assert (waits.result, waits.wait_s) == ("later", pause_s)

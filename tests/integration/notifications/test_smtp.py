@@ -118,7 +118,7 @@ async def test_hearth_logs_in_after_starttls(tmp_path: Path) -> None:
 
 
 async def test_each_failure_is_explained(box: Mailbox, tmp_path: Path) -> None:
-    # A port that is bound and does not listen refuses connections, and stays the test's own.
+    # A port that is bound and does not listen rejects connections, and stays the test's own.
     closed = socket()
     closed.bind(("127.0.0.1", 0))
     port = closed.getsockname()[1]

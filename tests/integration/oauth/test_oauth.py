@@ -1,4 +1,4 @@
-"""A dashboard logs people in with Authlib, and a bot on the gateway is added and capped."""
+"""A dashboard logs users in with Authlib, and a bot on the gateway is added and capped."""
 
 import asyncio
 from collections.abc import Iterator

@@ -1,4 +1,4 @@
-"""Real services that begin to refuse a running server: callers can retry, and operators hear."""
+"""When external services start failing, callers can retry and operators get alerts."""
 
 from contextlib import closing, suppress
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""The API description on a running server: openapi.json for programs, and docs for people."""
+"""The API description on a running server: openapi.json for programs, and docs for users."""
 
 import json
 import re

@@ -69,7 +69,7 @@ async def busy(strict: Server) -> AsyncIterator[GuildEnv]:
 
 
 async def test_json_has_exactly_one_content_type(guild_env: GuildEnv) -> None:
-    # With "; charset=utf-8", discord.py treats the body as text, and its log-in fails.
+    # With "; charset=utf-8", discord.py treats the body as text, and its login fails.
     answers = [
         await guild_env.ann.get("/users/@me"),
         await guild_env.ann.post(f"/guilds/{guild_env.guild}/channels", {"name": "made"}),
@@ -121,7 +121,7 @@ async def test_times_have_microseconds_and_an_offset(guild_env: GuildEnv) -> Non
 
 
 async def test_tokens_have_the_same_format_as_discords(guild_env: GuildEnv) -> None:
-    # hikari reads the user's ID from the first part, and refuses other tokens.
+    # hikari reads the user's ID from the first part, and rejects other tokens.
     bot, cat = guild_env.bot(), guild_env.create_user("cat", PASSWORD)
     login = await ask(
         guild_env.server,
@@ -193,7 +193,7 @@ async def test_the_server_reports_its_health(server: Server) -> None:
     assert (answer.status, answer.body) == (200, {"status": "ok"})
 
 
-# Requests of libraries at log-in
+# Requests of libraries at login
 
 
 @pytest.mark.parametrize(

@@ -59,7 +59,7 @@ class RoleMatrixEnv:
         self.clients = [*self.people.values(), self.victim, self.bad]
         self.targets: list[int] = []
         self.spare: list[int] = []
-        """The channels of the present test. A guild cannot hold those of all tests."""
+        """The channels of the current test. A guild cannot hold those of all tests."""
 
     async def build(self) -> None:
         """Create the roles, highest first: with equal positions, the older role ranks higher."""
@@ -504,7 +504,7 @@ async def no_author(app: RoleMatrixEnv) -> dict[str, Any]:
 
 
 async def an_appeal(app: RoleMatrixEnv) -> dict[str, Any]:
-    """Return an open appeal of a banned person."""
+    """Return an open appeal of a banned user."""
     await app.do("PUT", f"/guilds/{app.guild}/bans/{app.bad.id}")
     await app.bad.post(f"/guilds/{app.guild}/appeals", {"text": "Sorry"})
     return {"appeal_id": (await app.do("GET", f"/guilds/{app.guild}/appeals"))[0]["id"]}

@@ -66,7 +66,7 @@ TWINS = {
 SLOW = (pytest.mark.slow, pytest.mark.timeout(600))
 
 MAX_URL = 16 << 10
-"""The HTTP parser refuses longer request lines."""
+"""The HTTP parser rejects longer request lines."""
 
 schemathesis.openapi.format("snowflake", st.integers(0, (1 << 63) - 1).map(str))
 
@@ -208,7 +208,7 @@ def call_all(
         )
         statuses.add(response.status_code)
         if len(response.request.path_url) > MAX_URL:
-            # Invalid HTTP is refused with plain text before any operation runs.
+            # Invalid HTTP is rejected with plain text before any operation runs.
             assert response.status_code == 400
             return
         case.validate_response(response, checks=CHECKS)

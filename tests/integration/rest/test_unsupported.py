@@ -1,7 +1,7 @@
 """Operations of Discord that Hearth does not support have compatible answers.
 
-Client libraries call some of them at log-in, and bots at any time. Lists are empty, requests by ID
-get "unknown", and requests that would create something are refused. Every operation has a route.
+Client libraries call some of them at login, and bots at any time. Lists are empty, requests by ID
+get "unknown", and requests that would create something are rejected. Every operation has a route.
 """
 
 from collections.abc import AsyncIterator

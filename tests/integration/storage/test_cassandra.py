@@ -1,4 +1,4 @@
-"""A real server with its messages in Cassandra: failures, lost disks, moves and refusals."""
+"""A real server with its messages in Cassandra: failures, lost disks, moves and rejections."""
 
 import asyncio
 import json
@@ -106,7 +106,7 @@ async def test_messages_are_rejected_while_cassandra_is_away(tmp_path: Path) -> 
 
         async with asyncio.timeout(WITHIN_S):
             await poll_until(stored)
-        # A new copy has the same messages, and none of those that were refused.
+        # A new copy has the same messages, and none of those that were rejected.
         await asyncio.to_thread(server.kill)
         # The workers end a moment after their launcher.
         await wait_until(lambda: not cassandra.is_listening(server.port, server.host))
@@ -129,7 +129,7 @@ async def test_messages_are_rejected_while_cassandra_is_away(tmp_path: Path) -> 
 
 @pytest.mark.parametrize("seed", range(size(1, 2)))
 async def test_kills_lose_and_double_no_message(server: Server, ann: Client, seed: int) -> None:
-    """People repeat a message with its nonce until it is acknowledged, as clients do."""
+    """Users repeat a message with its nonce until it is acknowledged, as clients do."""
     chance = random.Random(seed)
     guild, channel = server.guild("Den", "ann")
     people = [ann, *(server.create_user(f"p{number}") for number in range(3))]

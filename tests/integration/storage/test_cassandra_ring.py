@@ -1,4 +1,4 @@
-"""A real server on three Cassandra nodes with three copies, while these nodes fail."""
+"""A server on three Cassandra nodes with replication factor 3, while those nodes fail."""
 
 import asyncio
 import shutil
@@ -88,7 +88,7 @@ class Poster:
         await asyncio.sleep(0.05)
 
     async def go_on(self, work: "asyncio.Future[None]", name: str) -> None:
-        """Post until `work` is done. No post may be refused or wait long."""
+        """Post until `work` is done. No post may be rejected or wait long."""
         self.times, self.refused = [time.monotonic()], 0
         while not work.done():
             await self.post()

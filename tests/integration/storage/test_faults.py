@@ -74,7 +74,7 @@ class MessageWriter:
         self.acked: dict[int, str] = {}
         self.nonce = 0
         self.reason = ""
-        """Error code of the last refused message."""
+        """Error code of the last rejected message."""
 
     async def say(self, content: str = "x" * 2000) -> int:
         """Send a message with a new nonce, and return the status."""
@@ -148,7 +148,7 @@ async def test_full_disk(tmp_path: Path) -> None:
         assert await shelf.delete_first() == 204
         assert (await shelf.ann.patch(f"/channels/{shelf.channel}", {"name": "n"})).status == 200
         assert await shelf.shown() == shelf.acked
-        # Refused messages sent no events.
+        # Rejected messages sent no events.
         while (await gateway.event("CHANNEL_UPDATE"))["name"] != "n":
             pass
         told = {int(d["id"]) for _, t, d in gateway.dispatches if t == "MESSAGE_CREATE"}

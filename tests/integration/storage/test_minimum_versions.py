@@ -1,4 +1,4 @@
-"""`hearth serve` refuses storage servers that are too old.
+"""`hearth serve` rejects storage servers that are too old.
 
 The servers are real. A relay replaces the version in their answers by an older one.
 """

@@ -1,4 +1,6 @@
-"""A real server with its metadata in PostgreSQL: failures of the database, backups and refusals."""
+"""A real server with its metadata in PostgreSQL: failures of the database, backups and
+rejections.
+"""
 
 import asyncio
 import json
@@ -53,7 +55,7 @@ def on_postgres(*words: str | Path, url: str = "") -> str:
 async def test_messages_go_on_without_the_database(
     database: postgres.PostgresServer, server: Server, ann: Client
 ) -> None:
-    """Messages are stored meanwhile, and changes are refused whole until the database is back."""
+    """Messages are stored meanwhile, and changes are rejected whole until the database is back."""
     guild, channel = server.guild("Den", "ann")
     bob = server.create_user("bob")
     server.join(guild, "bob")

@@ -1,4 +1,4 @@
-"""A server with its files in a bucket: use, failures, backups, and the way there and back."""
+"""A server with its files in S3: normal use, failures, backups and transfers."""
 
 import asyncio
 import io

@@ -1,4 +1,4 @@
-"""Files that travel between clients and the bucket: signed downloads and direct uploads."""
+"""Presigned downloads and uploads, directly between clients and the bucket."""
 
 import asyncio
 import hashlib
@@ -39,7 +39,7 @@ LIMITS = {
 
 
 class PresignedEnv:
-    """A server, its bucket, and a person with a channel."""
+    """A server, its bucket, and a user with a channel."""
 
     def __init__(self, server: Server, place: BucketLocation, http: aiohttp.ClientSession) -> None:
         self.server, self.place, self.http = server, place, http
@@ -208,7 +208,7 @@ async def test_a_bot_library_reads_a_file_from_the_bucket(guild_env: PresignedEn
         assert got.content_disposition is not None
         assert got.content_disposition.filename == "Grüße & 100% + mehr.txt"
     async with discord.Client(intents=discord.Intents.none()) as bot:
-        # A log-in would create this session, and would need the library to be pointed here.
+        # A login would create this session, and would need the library to be pointed here.
         vars(bot.http)["_HTTPClient__session"] = aiohttp.ClientSession()
         attachment = discord.Attachment(data=file, state=bot._connection)  # pyright: ignore[reportPrivateUsage]
         assert await attachment.read() == await attachment.read(use_cached=True) == b"hello"

@@ -1,4 +1,4 @@
-"""Files move between the disk and a bucket while the server runs and people upload."""
+"""Files move between the disk and a bucket while the server runs and users upload."""
 
 import asyncio
 import os
@@ -25,7 +25,7 @@ SEED = int(os.environ.get("HEARTH_SEED", "1"))
 
 
 class TransferEnv:
-    """A server with a settings file, and all files that it has accepted."""
+    """A server with a config file, and all files that it has accepted."""
 
     def __init__(self, s3: S3Server, folder: Path, workers: int = 1) -> None:
         self.s3, self.place = s3, s3.place()
@@ -82,7 +82,7 @@ class TransferEnv:
 
     @asynccontextmanager
     async def uploading(self) -> AsyncIterator[None]:
-        """Upload during the block. Only accepted files count: an owner that is replaced refuses."""
+        """Upload during the block. Only accepted files count: an owner that is replaced rejects."""
         going = True
 
         async def upload() -> None:

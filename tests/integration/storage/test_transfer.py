@@ -1,4 +1,4 @@
-"""`hearth move` between one machine and the engines of a cluster, with real servers."""
+"""`hearth move` between embedded storage and real storage servers."""
 
 import asyncio
 import json
@@ -25,7 +25,7 @@ from tests.support.services.s3 import S3Server
 
 
 def written(path: Path, **storage: str | int) -> Path:
-    """Write a settings file with these values in section [storage]."""
+    """Write a config file with these values in section [storage]."""
     lines = [f"{name} = {json.dumps(value)}" for name, value in storage.items()]
     path.write_text("\n".join(["[storage]", *lines, ""]))
     return path
@@ -71,7 +71,7 @@ def refusal(server: Server, settings: Path) -> str:
 
 
 async def shown(client: Client, guild: int, channel: int) -> list[Any]:
-    """Return what a person sees of a community. Addresses of files change."""
+    """Return what a user sees of a community. Addresses of files change."""
     found: list[Any] = []
     for path in (
         f"/channels/{channel}/messages?limit=100",
@@ -163,7 +163,7 @@ async def test_a_server_moves_into_a_cluster_and_back(
 
 
 def has_switched(server: Server, now: Path) -> bool:
-    """Return whether the server refuses its earlier settings."""
+    """Return whether the server rejects its earlier settings."""
     try:
         require_no_transfer(server.data, get_storage_layout(load(now).storage))
     except StorageOpenError:

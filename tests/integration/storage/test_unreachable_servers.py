@@ -1,4 +1,4 @@
-"""Starts with a storage server that does not answer: at a changed address, and at a known one."""
+"""Startup with an unreachable storage server, at a changed address and at a known one."""
 
 import asyncio
 import json

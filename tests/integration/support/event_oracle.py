@@ -21,7 +21,7 @@ from hearth.net.gateway.session import Session
 from hearth.runtime.aggregate import Aggregate
 
 DM_RECIPIENTS = {3001: (11, 12), 3002: (11, 21), 3003: (11, 12, 13, 14)}
-"""Members of each private channel: two DMs, one of them with a bot, and a group."""
+"""Members of each DM: two DMs, one of them with a bot, and a group."""
 
 DM_INTENTS = {
     "MESSAGE_CREATE": Intent.DIRECT_MESSAGES,
@@ -145,7 +145,7 @@ class EventOracle:
             self.watch(home)
 
     def may_in_private(self, home: Aggregate, session: Session, event: Event) -> bool:
-        """Return whether a session gets an event of a private channel. Only its members do."""
+        """Return whether a session gets an event of a DM. Only its members do."""
         snapshot = home.snapshot
         if snapshot is None or snapshot.guild is not None:
             return False

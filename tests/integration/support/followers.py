@@ -1,7 +1,7 @@
-"""An owner and the workers of a cluster in the test's process, joined by real sockets.
+"""An in-process cluster: a leader and its workers, connected by real sockets.
 
-The test takes the part of the lease: it says when an owner ends, and when a worker learns of it.
-Clients stay connected while their worker is cut off, so they get what a resume would bring.
+The test replaces the lease: it decides when a leader stops and when a worker finds out. Clients
+stay connected while their worker is partitioned, so they get what a resume would deliver.
 """
 
 import asyncio
@@ -36,7 +36,7 @@ KEY = ClusterKey("the-secret-of-this-cluster")
 
 
 class Follower:
-    """One worker, and the member that guides it."""
+    """One worker and its node agent."""
 
     def __init__(self, group: "InProcessCluster", number: int, migrations: int) -> None:
         self.group, path = group, group.folder / f"{number}.sock"
@@ -54,7 +54,7 @@ class Follower:
         line.transfers = SessionTransfers(self.gateway, number, line)
 
     async def start(self) -> Self:
-        """Connect to the owner."""
+        """Connect to the leader."""
         line, stack = self.line, self.group.stack
         await self.member.open()
         stack.callback(self.member.close)
@@ -73,7 +73,7 @@ class Follower:
         await wait_until(lambda: self.line.isolated.is_set() and not self.line._synced.is_set())
 
     async def reconnect(self) -> None:
-        """Let the worker find the present owner, and wait until its clients have all events."""
+        """Let the worker find the current leader, and wait until its clients have all events."""
         self.member.publish(ClusterView(LOCAL_ADDRESS, self.group.epoch))
 
         def has_all() -> bool:
@@ -88,14 +88,14 @@ class Follower:
         )
 
     async def confirmed(self) -> None:
-        """Wait until the worker has compared everything with the present owner."""
+        """Wait until the worker has compared everything with the current leader."""
         await self.reconnect()
         await self.line.wait_synced()
         await self.line.tasks.wait("copies")
         await self.reconnect()
 
     async def connect(self, user_id: int) -> MemoryClient:
-        """Return a client of a person that the owner shows as online."""
+        """Return a client of a user that the leader shows as online."""
         client = MemoryClient(self.gateway)
         client.say((2, {"token": f"token{user_id}", "properties": {}}))
         await next_event(client, "PRESENCE_UPDATE")
@@ -103,7 +103,7 @@ class Follower:
 
 
 class InProcessCluster:
-    """The stores of `gateway_env`, one owner after the other, and workers that `stack` closes."""
+    """Successive leaders on the stores of `gateway_env`, and workers that `stack` closes."""
 
     def __init__(self, gateway_env: GatewayEnv, folder: Path, stack: AsyncExitStack) -> None:
         self.gateway_env, self.folder, self.stack = gateway_env, folder, stack
@@ -122,7 +122,7 @@ class InProcessCluster:
         return Runtime(log=log, bus=bus, placement=placement, ids=ids, tasks=tasks, **more)
 
     async def replace_leader(self, migrations: int = 1) -> None:
-        """End the owner, and begin another one. `gateway_env.call` runs there."""
+        """Stop the leader and start a new one, on which `gateway_env.call` then runs."""
         await self._owning.aclose()
         self.epoch += 1
         self.feed, tasks = Feed(self.epoch), BackgroundTasks()
@@ -151,7 +151,7 @@ class InProcessCluster:
         return await Follower(self, number, migrations).start()
 
     async def say(self, content: str, to: int = TEXT) -> int:
-        """Let Ann write a message at the owner; return its ID."""
+        """Let Ann write a message at the leader; return its ID."""
         made = await self.gateway_env.call(
             "create_message", ANN, {"content": content}, channel_id=to
         )
@@ -162,7 +162,7 @@ class InProcessCluster:
 async def in_process_cluster(
     gateway_env: GatewayEnv, folder: Path
 ) -> AsyncIterator[InProcessCluster]:
-    """Yield a first owner without workers."""
+    """Yield a first leader without workers."""
     async with AsyncExitStack() as stack:
         made = InProcessCluster(gateway_env, folder, stack)
         await made.replace_leader()

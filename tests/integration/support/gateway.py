@@ -1,4 +1,4 @@
-"""A gateway inside the test's process: real Runtimes and hubs, with connections in memory."""
+"""A gateway inside the test's process: real runtimes and hubs, with connections in memory."""
 
 import asyncio
 import hashlib
@@ -105,7 +105,7 @@ class MemoryTransport(asyncio.Transport):
 
 
 class MemoryClient:
-    """The client's end of a Pipe. It sends payloads and decodes received ones."""
+    """The client's end of a `MemoryTransport`. It sends and decodes payloads."""
 
     def __init__(self, gateway: Gateway, query: dict[str, str] | None = None) -> None:
         self.pipe = MemoryTransport()
@@ -188,9 +188,7 @@ def masked_frame(payload: bytes, opcode: int = 0x1) -> bytes:
 
 
 class GatewayEnv:
-    """One Runtime with a gateway, or two Runtimes with gateways where the second follows the
-    first.
-    """
+    """A leader with a gateway, and optionally a follower with its own."""
 
     def __init__(self, directory: SqlMetadataStore, runtimes: int) -> None:
         self.directory = directory
@@ -308,9 +306,7 @@ class GatewayEnv:
         body: dict[str, Any] | None = None,
         **params: int,
     ) -> Any:
-        """Run an operation at the last Runtime as the HTTP API does, and return the value of its
-        reply.
-        """
+        """Run an operation on the last runtime as the HTTP API does, and return its result."""
         operation = OPERATIONS[name]
         form = None
         if operation.body is not None:
@@ -347,9 +343,9 @@ def token_of(user_id: int) -> Token:
 
 
 class CallBarrier:
-    """Delay calls of a method of `directory`, or only the first one, until the gate is opened.
+    """Holds all calls of a metadata store method, or only the first, until it is opened.
 
-    The answers wait. With `before`, the calls wait before they run.
+    It holds back the results. With `before`, it holds the calls before they run.
     """
 
     def __init__(

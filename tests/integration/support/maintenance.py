@@ -17,7 +17,7 @@ def change_settings(server: Server, values: dict[str, Any]) -> dict[str, Any]:
 
 
 def setting_errors(server: Server, values: dict[str, Any]) -> dict[str, str]:
-    """Return why a change is refused, by setting."""
+    """Return why a change is rejected, by setting."""
     with pytest.raises(AdminError) as caught:
         change_settings(server, values)
     found = json.loads(str(caught.value))["errors"]["values"]

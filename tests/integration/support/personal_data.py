@@ -16,7 +16,7 @@ POLL_INTERVAL_S = 0.05
 
 
 async def wait_for_export(who: Client, status: int = COMPLETED) -> Any:
-    """Return a person's export once it has this status."""
+    """Return a user's export once it has this status."""
     while (found := (await who.get("/users/@me/harvest")).body).get("status") != status:  # noqa: ASYNC110
         await asyncio.sleep(POLL_INTERVAL_S)
     return found

@@ -1,4 +1,4 @@
-"""Threads as a person's client gets them: few at the start, and the others on request."""
+"""Threads as a user's client gets them: few at the start, and the others on request."""
 
 import aiohttp
 

@@ -1,4 +1,4 @@
-"""Certificates from a real test authority: both challenges, renewals, failures and alerts."""
+"""Certificates from a real test CA: both challenges, renewals, failures and alerts."""
 
 import asyncio
 import json

@@ -1,4 +1,4 @@
-"""The lines that `hearth proxy` and the setup page print work in the real programs."""
+"""The configurations from `hearth proxy` and the setup page work in the real proxies."""
 
 import json
 import re

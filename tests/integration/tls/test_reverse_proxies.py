@@ -1,6 +1,4 @@
-"""Reverse proxies: nginx, Caddy and HAProxy with the configurations in packaging/ do not disturb
-clients.
-"""
+"""Hearth behind nginx, Caddy and HAProxy, with the configurations in packaging/."""
 
 import asyncio
 import io

@@ -229,7 +229,7 @@ async def test_the_earlier_program_opens_the_data_again(tmp_path: Path, commit: 
     old.kill()
     new.start().create_user("bob")
     new.stop()
-    # Wherever a rollback is killed, the earlier program refuses the data or finds them whole.
+    # Wherever a rollback is killed, the earlier program rejects the data or finds them whole.
     for step in count(1, size(7, 1)):
         copy = Server(tmp_path / f"copy-{step}")
         copy.prefix = old.prefix

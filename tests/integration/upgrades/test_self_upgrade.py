@@ -1,4 +1,4 @@
-"""`hearth upgrade` with signatures of the real minisign, and the daily look for newer versions."""
+"""`hearth upgrade` with real minisign signatures, and the daily update check."""
 
 import asyncio
 import shutil

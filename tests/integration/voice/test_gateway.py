@@ -35,7 +35,7 @@ class VoiceGuild:
         return int(answer.body["id"])
 
     async def bot(self, who: Client | None = None) -> VoiceBot:
-        """Create a bot or person with a gateway session."""
+        """Create a bot or user with a gateway session."""
         client = who or self.guild_env.bot()
         await client.connect()
         made = VoiceBot(client, self.guild_env.guild)

@@ -1,4 +1,4 @@
-"""Direct calls between two people: who can learn the other's address, and when this ends."""
+"""Direct calls between two users: who can learn the other's address, and when this ends."""
 
 import json
 from collections.abc import AsyncIterator
@@ -64,7 +64,7 @@ class Phone:
 
 
 class Call:
-    """A private channel with a voice gateway."""
+    """A DM with a voice gateway."""
 
     def __init__(self, gateway_env: GatewayEnv, p2p: bool) -> None:
         self.gateway_env = gateway_env
@@ -100,7 +100,7 @@ class Call:
         return phone
 
     async def dm(self, *others: int) -> str:
-        """Create a private channel of ann, and return its ID."""
+        """Create a DM of ann, and return its ID."""
         body = {"recipients": [str(other) for other in others]}
         if len(others) == 1:
             body = {"recipient_id": str(others[0])}  # type: ignore[dict-item]

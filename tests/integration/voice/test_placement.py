@@ -1,4 +1,4 @@
-"""Rooms of a cluster on a test clock: old rights, tokens that wait, and adopted voice states."""
+"""Voice rooms in a cluster: stale permissions, pending tokens and adopted voice states."""
 
 import asyncio
 
@@ -19,7 +19,7 @@ HERE = VoiceNode(id="here", name="here", address=("127.0.0.1", 1), region="west"
 
 
 class Rooms:
-    """An owner that places rooms, and the node `HERE`."""
+    """A leader that places rooms, and the node `HERE`."""
 
     def __init__(self, voice_env: VoiceEnv) -> None:
         self.voice_env, self.runtime = voice_env, voice_env.gateway_env.runtime
@@ -28,7 +28,7 @@ class Rooms:
         self.heartbeat = VoiceNodeHeartbeat(voice_env.door, HERE, lambda: asyncio.sleep(0))
 
     async def run(self, seconds: float, beating: VoiceNode = HERE) -> None:
-        """Let time pass for the owner, which hears one node."""
+        """Let time pass for the leader, which hears one node."""
         for _ in range(int(seconds / TICK_INTERVAL_S)):
             await call_as_system(self.runtime, "hear_voice_node", beating)
             self.placing.tick()

@@ -33,7 +33,7 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
 
 
 class Hook:
-    """A webhook of the den's channel."""
+    """A webhook of the test guild's channel."""
 
     def __init__(self, guild_env: GuildEnv, shown: Any) -> None:
         self.guild_env, self.id, self.token, self.url = (

@@ -1,4 +1,4 @@
-"""A worker sends the requests that have waited for a new owner in order, a few at a time."""
+"""A worker sends the requests that have waited for a new leader in order, a few at a time."""
 
 import asyncio
 from collections.abc import AsyncIterator
@@ -30,7 +30,7 @@ async def group(
 async def piled_up(
     group: InProcessCluster,
 ) -> tuple[Follower, list[asyncio.Task[object]], asyncio.Lock]:
-    """Return a worker with requests for a new owner. These wait until the lock is released."""
+    """Return a worker with requests for a new leader. These wait until the lock is released."""
     worker, rename = await group.follower(), OPERATIONS["update_guild"]
     await group.replace_leader()
     lock = (await group.runtime.load_aggregate(GUILD_ID)).call_state.lock

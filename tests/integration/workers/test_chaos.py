@@ -1,4 +1,4 @@
-"""Workers that are killed and stopped at random, while people write and clients resume."""
+"""Workers that are killed and stopped at random, while users write and clients resume."""
 
 import asyncio
 import os
@@ -151,7 +151,7 @@ async def run(server: Server, seed: int, deeds: list[str], rounds: int) -> int:
     ]
 
     async def say(number: int) -> None:
-        """Repeat a message until it is confirmed. An owner may have stored it before its end."""
+        """Repeat a message until it is confirmed. A leader may have stored it before its end."""
         body = {"content": str(number), "nonce": str(number), "enforce_nonce": True}
         while number not in confirmed:
             with suppress(aiohttp.ClientError, OSError):

@@ -1,4 +1,4 @@
-"""Media over TCP with several workers: any of them accepts it, and the owner carries it."""
+"""Media over TCP with several workers: any of them accepts it, and the leader carries it."""
 
 from collections.abc import Iterator
 

@@ -1,4 +1,4 @@
-"""Messages that the owner of one machine has stored, but not sent to the other workers."""
+"""Messages that the leader of one machine has stored, but not sent to the other workers."""
 
 import asyncio
 from collections.abc import AsyncIterator
@@ -27,7 +27,7 @@ from tests.support.harness import wait_until
 
 
 class Machine(InProcessCluster):
-    """One owner after the other, and one worker with a client of Bob.
+    """One leader after the other, and one worker with a client of Bob.
 
     A process can open LMDB only once, so all of them share one log.
     """
@@ -40,7 +40,7 @@ class Machine(InProcessCluster):
         self.line = LeaderClient(self.path, 1, 1, MemoryBus(), BackgroundTasks())
 
     async def replace_leader(self, migrations: int = 1, others: int | None = 1) -> None:
-        """Begin an owner that waits for `others`. With None, no worker reaches it."""
+        """Begin a leader that waits for `others`. With None, no worker reaches it."""
         await self._owning.aclose()
         self.epoch += 1
         self.log._subscribers.clear()
@@ -78,7 +78,7 @@ class Machine(InProcessCluster):
         return client
 
     async def cut(self) -> None:
-        """Let the owner send nothing more. It can still store messages."""
+        """Let the leader send nothing more. It can still store messages."""
         await self.owner.close()
         await wait_until(lambda: not self.line.is_synced)
 
@@ -121,7 +121,7 @@ async def test_a_new_leader_tells_what_former_ones_only_stored(
 
 
 async def test_no_leader_repeats_a_message(machine: Machine) -> None:
-    """Neither one from before the worker's start, nor one that the last owner has repeated."""
+    """Neither one from before the worker's start, nor one that the last leader has repeated."""
     await machine.say("early")
     bob = await machine.connect()
     for content in "one", "two":
@@ -163,7 +163,7 @@ async def test_a_worker_of_an_earlier_version_gets_single_commits(machine: Machi
 
 
 async def test_nothing_is_repeated_after_a_leader_of_an_earlier_version(machine: Machine) -> None:
-    """That owner names no rows, so the worker cannot know which messages it has."""
+    """That leader names no rows, so the worker cannot know which messages it has."""
     bob = await machine.connect()
     await machine.cut()
     await machine.say("one")

@@ -1,4 +1,4 @@
-"""Workers answer reads from their copies, and give the same answers as the owner."""
+"""Workers answer reads from their replicas, and give the same answers as the leader."""
 
 import asyncio
 import shutil
@@ -59,7 +59,7 @@ async def read(
 
 
 def ran_in_owner(reply: OperationResult) -> bool:
-    """Return whether a worker got the reply as the owner's JSON."""
+    """Return whether a worker got the reply as the leader's JSON."""
     return isinstance(reply.value, msgspec.Raw)
 
 

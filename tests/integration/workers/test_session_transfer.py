@@ -1,4 +1,4 @@
-"""Sessions that move, and calls that take long, on the wire between a worker and its owner."""
+"""Session transfers and slow RPCs between a worker and the leader."""
 
 import asyncio
 from collections.abc import AsyncGenerator, Callable
@@ -25,7 +25,7 @@ Heard = Callable[[RpcConnection, FrameKind, int], None]
 async def joined(
     gateway_env: GatewayEnv, folder: Path, heard: Heard
 ) -> AsyncGenerator[tuple[LeaderClient, RpcConnection]]:
-    """Connect worker 1; return its line, and the owner's end of the wire."""
+    """Connect worker 1; return its line, and the leader's end of the wire."""
 
     def hear(wire: RpcConnection, kind: FrameKind, number: int, data: bytes) -> None:
         if kind is FrameKind.HELLO:
@@ -147,7 +147,7 @@ async def test_a_session_waits_for_its_events_before_it_leaves_again(
 async def test_a_worker_that_starts_or_ends_inherits_nothing(
     gateway_env: GatewayEnv, tmp_path: Path
 ) -> None:
-    """The owner then asks another one."""
+    """The leader then asks another one."""
     async with joined(gateway_env, tmp_path, nothing) as (line, owner):
         sessions = msgspec.msgpack.encode([])
         with pytest.raises(RemoteError):

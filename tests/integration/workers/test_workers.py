@@ -21,7 +21,7 @@ from tests.support.voice_bot import VoiceBot
 WORKERS = 3
 
 PROCESSES = WORKERS + 1
-"""The owner comes on top."""
+"""The leader comes on top."""
 
 
 @pytest.fixture(scope="module")
@@ -35,7 +35,7 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
 
 
 def workers(server: Server) -> list[int]:
-    """Return the processes of the owner and the workers, the oldest first."""
+    """Return the processes of the leader and the workers, the oldest first."""
     assert server.process is not None
     pid = server.process.pid
     return [int(each) for each in Path(f"/proc/{pid}/task/{pid}/children").read_text().split()]
@@ -179,7 +179,7 @@ async def test_a_killed_worker_takes_only_its_own_sessions(guild_env: GuildEnv) 
 
 @asynccontextmanager
 async def call_of_two(guild_env: GuildEnv) -> AsyncGenerator[list[Caller]]:
-    """Let two people talk during the block."""
+    """Let two users talk during the block."""
     made = await guild_env.ann.post(
         f"/guilds/{guild_env.guild}/channels", {"name": "talk", "type": 2}
     )
@@ -234,7 +234,7 @@ async def test_a_voice_socket_gets_a_close_code_if_the_leader_crashes(guild_env:
 
 
 async def test_a_disconnection_between_two_leaders_lasts(guild_env: GuildEnv) -> None:
-    """The request waits for the next owner, while the caller's worker has the old voice state."""
+    """The request waits for the next leader, while the caller's worker has the old voice state."""
     owner = leader_pid(guild_env.server)
     async with call_of_two(guild_env) as (caller, _):
         os.kill(owner, signal.SIGTERM)
@@ -248,7 +248,7 @@ async def test_a_disconnection_between_two_leaders_lasts(guild_env: GuildEnv) ->
 
 
 async def test_sessions_survive_the_end_of_the_leader(guild_env: GuildEnv) -> None:
-    """Another owner takes over. No session has a gap, and a request only waits."""
+    """Another leader takes over. No session has a gap, and a request only waits."""
     sessions = await connect_many(guild_env, 12)
     await guild_env.say(guild_env.ann, "before")
     owner = leader_pid(guild_env.server)

@@ -215,9 +215,7 @@ class VideoReceiver:
 
     @property
     def layer(self) -> str:
-        """Return the layer of the newest frame. It is empty before the first frame and after half a
-        second without one.
-        """
+        """Return the newest frame's layer, or "" if no frame arrived in the last half second."""
         if not self.shown or self._loop.time() - self.shown[-1].at > 0.5:
             return ""
         return self.shown[-1].layer

@@ -1,8 +1,7 @@
-"""Machines with a network of their own, so that a test can cut off a real node.
+"""Network namespaces that let a test partition a real node, without root.
 
-Each machine is a network namespace, which needs no root. Its only interface is the loopback. There,
-a thread of the test stands for all other machines, and forwards datagrams and connections.
-Processes of the machine see the same addresses as elsewhere.
+Each namespace has only a loopback interface. A test thread listens there on behalf of all other
+machines, and forwards datagrams and connections, so all processes see the same addresses.
 """
 
 import asyncio
@@ -62,7 +61,7 @@ os.execvp(command[0], command)
 
 
 class NetworkNamespace:
-    """A network namespace. Its processes reach nothing but what `NamespaceBridge` connect."""
+    """A network namespace. Its processes reach only what a `NamespaceBridge` connects."""
 
     def __init__(self) -> None:
         unshare = require_program("unshare")
@@ -85,7 +84,7 @@ class NetworkNamespace:
         return made
 
     def cut(self) -> None:
-        """Cut the machine off. Nothing that it sends arrives, and it notices no end."""
+        """Drop all of the machine's traffic without closing its connections."""
         self._turn(b"0")
 
     def reconnect(self) -> None:
@@ -93,14 +92,14 @@ class NetworkNamespace:
         self._turn(b"1")
 
     def prefix(self, host: str, port: int) -> tuple[str, ...]:
-        """Return the words before a command that runs on this machine.
+        """Return the command prefix that runs a server in this namespace.
 
-        Clients reach the command at this address also while the machine is cut off.
+        Clients can reach it at this address even during a partition.
         """
         return sys.executable, "-c", _LISTEN, host, str(port), *self.enter()
 
     def enter(self) -> tuple[str, ...]:
-        """Return the words before a command that runs on this machine, and that nobody reaches."""
+        """Return the command prefix that runs a program in this namespace, unreachable."""
         return "nsenter", "-t", str(self._agent.pid), "-U", "-n", "--preserve-credentials"
 
     def close(self) -> None:
@@ -245,8 +244,8 @@ class NamespaceBridge:
 
         listener = machine.socket("tcp") if machine else socket.socket()
         listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        # Servers cannot probe through a cable. They would keep the connections of a process that
-        # ended while it was cut off.
+        # Keepalive probes do not cross the bridge, so servers would keep the connections of a
+        # process that exited during a partition.
         listener.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
         for option in (socket.TCP_KEEPIDLE, socket.TCP_KEEPINTVL):
             listener.setsockopt(socket.IPPROTO_TCP, option, 5)

@@ -1,4 +1,4 @@
-"""A cluster for tests: three nodes at 127.0.0.1 to 127.0.0.3, with real engines."""
+"""A test cluster: three nodes at 127.0.0.1 to 127.0.0.3, with real storage servers."""
 
 import asyncio
 import json
@@ -30,7 +30,6 @@ REQUEST_TIMEOUT_S = 10.0
 """Time for a node to answer a request. One that was stopped never does."""
 
 POLL_INTERVAL_S, POLL_TIMEOUT_S = 0.1, 3.0
-"""Pause between two looks at the nodes, and the time for one look."""
 
 KEY = "the-secret-of-this-cluster"
 
@@ -67,7 +66,7 @@ class Node(Server):
             await asyncio.sleep(POLL_INTERVAL_S)
 
     async def metric(self, name: str) -> float | None:
-        """Return one metric of the node, or None if it does not tell."""
+        """Return one of the node's metrics, or None if it is unavailable."""
         lines = (await self._get("/metrics"))[1].splitlines()
         return next((float(line.split()[1]) for line in lines if line.split()[0] == name), None)
 
@@ -83,11 +82,11 @@ class Node(Server):
             return 0, ""
 
     def hang(self) -> None:
-        """Stop the event loop of the node's member for an hour."""
+        """Block the node agent's event loop for an hour."""
         os.kill(self.member(), hang_injection.SIGNAL)
 
     def member(self) -> int:
-        """Return the ID of the process that can become the owner."""
+        """Return the ID of the process that can become the leader."""
         assert self.process is not None
         with socket.socket(socket.AF_UNIX) as status:
             status.connect(str(self.data / STATUS_SOCKET))
@@ -156,17 +155,17 @@ def isolate_nodes(nodes: Sequence[Node]) -> NamespaceBridge:
 
 
 async def wait_for_leader(nodes: Sequence[Node]) -> Node:
-    """Return the owner, as soon as one of these nodes is."""
+    """Return the leader, as soon as one of these nodes is."""
     while True:
         for node in nodes:
-            # Only the owner's process has this metric, and a worker gets it over its line.
+            # Only the leader has this metric. A worker fetches it over RPC.
             if await node.metric("hearth_ready") is not None:
                 return node
         await asyncio.sleep(POLL_INTERVAL_S)
 
 
 async def wait_connected(nodes: Sequence[Node]) -> None:
-    """Wait until all these nodes reach the same owner."""
+    """Wait until all these nodes reach the same leader."""
     while True:
         epochs = {await node.metric("hearth_cluster_epoch") for node in nodes}
         if {await node.metric("hearth_cluster_linked") for node in nodes} == {1} == {len(epochs)}:
@@ -177,7 +176,7 @@ async def wait_connected(nodes: Sequence[Node]) -> None:
 async def retry_at_leader(
     who: Client, nodes: Sequence[Node], method: str, path: str, **more: Any
 ) -> Any:
-    """Repeat a request at the owner until it succeeds. Return the body."""
+    """Repeat a request at the leader until it succeeds. Return the body."""
     timeout = aiohttp.ClientTimeout(total=REQUEST_TIMEOUT_S)
     while True:
         who.server = await wait_for_leader(nodes)

@@ -1,4 +1,4 @@
-"""Three running nodes, and the ways in which one of them goes away and comes back."""
+"""Runs three nodes, and injects failures into one of them."""
 
 import asyncio
 import re
@@ -31,7 +31,6 @@ Outage = Literal["kill", "freeze", "cut", "stop"]
 """SIGKILL, SIGSTOP, the loss of the network, and SIGTERM."""
 
 POLL_INTERVAL_S = 0.1
-"""Pause between two questions to a node that is not ready, in seconds."""
 
 START_TIMEOUT_S = 180.0
 """Timeout for the start of a cluster, in seconds."""
@@ -97,7 +96,7 @@ async def start_all(nodes: Sequence[Node]) -> None:
 
 @asynccontextmanager
 async def take_down(node: Node, outage: Outage) -> AsyncGenerator[None]:
-    """Keep a node away during the block, and then wait until it serves again."""
+    """Keep a node down during the block, and then wait until it serves again."""
     with ExitStack() as back:
         if outage == "kill":
             kill(node)
@@ -134,7 +133,7 @@ async def retry_on_lease_loss(
 
 
 class ClusterGuild:
-    """A guild with two people for each node. Half of them use the `proxy`, if there is one."""
+    """A guild with two users for each node. Half of them use the `proxy`, if there is one."""
 
     def __init__(self, nodes: Sequence[Node], proxy: Server | None = None) -> None:
         self.nodes, self.proxy = nodes, proxy
@@ -144,14 +143,14 @@ class ClusterGuild:
         self._calm_at = 0.0
 
     async def at(self, place: int) -> Node:
-        """Return a node. Its place counts from the owner."""
+        """Return a node by its offset from the leader."""
         return self.nodes[self.nodes.index(await wait_for_leader(self.nodes)) - place]
 
     @asynccontextmanager
     async def failure(
         self, outage: Outage, place: int | Node, after_s: float = 0.0
     ) -> AsyncGenerator[Node]:
-        """Keep a node, or the one at a place, away during the block."""
+        """Keep a node, or the one at an offset, down during the block."""
         # Until the node of the last failure votes again, this would be a failure of two nodes.
         await asyncio.sleep(max(0.0, self._calm_at - time.monotonic()) + after_s)
         node = place if isinstance(place, Node) else await self.at(place)
@@ -169,9 +168,9 @@ class ClusterGuild:
 
     @asynccontextmanager
     async def call(self, without: Node) -> AsyncGenerator[list[Caller]]:
-        """Let one person at each other node talk, and then one for each node through the proxy.
+        """Let one user at each other node talk, and then one for each node through the proxy.
 
-        Their room is on the node `without`, unless that is the owner. Each node needs a region.
+        Their room is on the node `without`, unless that is the leader. Each node needs a region.
         """
         if not self._voice_channel:
             self._voice_channel = await self._create(f"/guilds/{self.guild}/channels", type=2)
@@ -190,7 +189,7 @@ class ClusterGuild:
                     await stack.enter_async_context(run_call(*at, person, kind=ReconnectingCaller))
                 )
                 await wait_until(lambda: callers[-1].bot.state)
-            # After the last failure, the room can still be about to leave the new owner.
+            # After the last failure, the room can still be about to leave the new leader.
             await wait_for_audio(
                 callers, *({*hosts} - {without.host} if is_owner else [without.host])
             )

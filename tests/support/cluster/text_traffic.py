@@ -1,4 +1,4 @@
-"""People who write and listen on all nodes of a cluster, and checks of what they got."""
+"""Generates chat traffic on all nodes of a cluster, and verifies its delivery."""
 
 import asyncio
 import time
@@ -145,7 +145,7 @@ class Listener(FailoverClient):
             self.times.append(time.monotonic())
 
     def has(self, post: Post) -> bool:
-        """Return whether the present session got a message, or began too late for it."""
+        """Return whether the current session got a message, or began too late for it."""
         now = self.session
         return now is not None and (now.begun > post.sent or post.id in now.messages)
 

@@ -1,4 +1,4 @@
-"""People in a voice channel of a cluster, who talk all the time and follow their room."""
+"""Generates continuous voice traffic in a cluster, from clients that follow their room."""
 
 import asyncio
 import math
@@ -196,7 +196,7 @@ def _last_number(bot: VoiceBot) -> int:
 
 
 async def wait_for_audio(callers: Sequence[Caller], *hosts: str) -> None:
-    """Wait until everybody gets new sound from one of these addresses."""
+    """Wait until everyone gets new sound from one of these addresses."""
     began = time.monotonic() + 2 * PACKET_INTERVAL_S
     await wait_until(
         lambda: all(caller.heard_at > began and caller.host in hosts for caller in callers)
@@ -207,7 +207,7 @@ async def wait_for_audio(callers: Sequence[Caller], *hosts: str) -> None:
 async def run_call(
     guild: int, channel: int, *clients: Client, stay: bool = False, kind: type[Caller] = Caller
 ) -> AsyncGenerator[list[Caller]]:
-    """Let people talk during the block. With `stay`, they return after losing their sessions."""
+    """Let users talk during the block. With `stay`, they return after losing their sessions."""
     callers = [kind(client, guild) for client in clients]
     async with asyncio.TaskGroup() as group, AsyncExitStack() as stack:
         for caller in callers:

@@ -1,7 +1,7 @@
-"""A stand-in for Discord's API and file host, built from the published description.
+"""A fake of Discord's API and CDN, built from the published OpenAPI document.
 
-Its routes and the limits of their queries come from `conformance/facts.json`. It has rate limits,
-and fails on request. `discord_cli.py` runs it for a person.
+Routes and query limits come from `conformance/facts.json`. It enforces rate limits and can inject
+faults. `discord_cli.py` runs it for manual testing.
 """
 
 import asyncio
@@ -114,7 +114,7 @@ class FakeDiscord:
     # For tests
 
     def settings(self) -> dict[str, str]:
-        """Return the environment of a server that takes this stand-in for Discord."""
+        """Return the environment that points a server at this fake."""
         return {
             "HEARTH_IMPORTS_DISCORD_URL": self.url,
             "HEARTH_IMPORTS_DISCORD_FILES_URL": self.files_url,
@@ -122,14 +122,14 @@ class FakeDiscord:
         }
 
     def service(self, **options: Any) -> Any:
-        """Return Hearth's client of this stand-in. `world.discord = stand_in.service` works."""
+        """Return Hearth's Discord client, pointed at this fake."""
         from hearth.net.outbound.discord.service import DiscordService
 
         options = {"per_second": self.per_second * 4 // 5} | options
         return DiscordService(self.url, self.files_url, **options)
 
     def say(self, channel: str, content: str, author: str = "bob") -> int:
-        """Add a message with the present time, and return its ID."""
+        """Add a message with the current time, and return its ID."""
         message = {"id": self._new_id(), "author": self.community.users[author], "content": content}
         self.community.history(channel).append(message)
         return _id(message)
@@ -144,20 +144,20 @@ class FakeDiscord:
         self.community.roles["importer"]["permissions"] = str(permissions)
 
     def expire_links(self) -> None:
-        """Let all addresses of attachments expire that were given out so far."""
+        """Expire all attachment URLs issued so far."""
         self._signature = secrets.token_hex(8)
 
     def misbehave(self, every: int = 7) -> None:
-        """Let each `every`th request go wrong, in all ways by turns."""
+        """Fail one request in `every`, cycling through all faults."""
         self.faults = cycle([each for fault in FAULTS for each in [None] * (every - 1) + [fault]])
 
     def code_for(self, name: str, redirect_uri: str) -> str:
-        """Return the code with which a person comes back from the login page."""
+        """Return the code with which a user comes back from the login page."""
         code = secrets.token_hex(8)
         self._codes[code] = self.community.users[name], redirect_uri
         return code
 
-    # The doors
+    # Routes
 
     def applications(self) -> tuple[web.Application, web.Application]:
         """Return the API and the file host."""
@@ -205,7 +205,7 @@ class FakeDiscord:
     def _count(
         self, name: str, request: web.Request, headers: dict[str, str], fault: str | None
     ) -> None:
-        """Count a request against the limits, and write the headers that tell of them."""
+        """Count a request, and set the rate limit headers."""
         now, info = monotonic(), request.match_info
         bucket = SHARED_BUCKETS.get(name, name), info.get("channel_id") or info.get("guild_id", "")
         for key in (None, bucket):
@@ -258,7 +258,7 @@ class FakeDiscord:
         return await _send(request, content, next(self.faults, None), 200, {})
 
     async def _authorize(self, request: web.Request) -> web.Response:
-        """Show a link for each person, which logs them in."""
+        """Show a link for each user, which logs them in."""
         query = request.query
         if query.get("client_id") != self.client_id:
             return web.Response(status=400, text="Unknown Application")
@@ -593,7 +593,7 @@ async def _send(
 async def fake_discord(
     community: SampleGuild | None = None, port: int = 0
 ) -> AsyncIterator[FakeDiscord]:
-    """Serve a community on two ports of this machine, in the present event loop."""
+    """Serve a community on two ports of this machine, in the current event loop."""
     discord = FakeDiscord(community or sample())
     runners = [web.AppRunner(each, access_log=None) for each in discord.applications()]
     try:

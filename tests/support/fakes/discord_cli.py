@@ -1,5 +1,6 @@
-"""Runs the stand-in for Discord, to try an import by hand: `python -m
-tests.support.fakes.discord_cli`.
+"""Runs the fake Discord API, to try an import by hand.
+
+Start it with `python -m tests.support.fakes.discord_cli`.
 """
 # ruff: noqa: T201
 

@@ -1,4 +1,4 @@
-"""A local stand-in for GIF sites, and for the search APIs of KLIPY and GIPHY."""
+"""A local fake of GIF sites, and for the search APIs of KLIPY and GIPHY."""
 
 from collections.abc import AsyncGenerator
 from contextlib import asynccontextmanager

@@ -1,4 +1,4 @@
-"""Stand-ins for push services on loopback: one for Web Push (RFC 8030), and one for Google's FCM.
+"""Fakes of push services on loopback: one for Web Push (RFC 8030), and one for Google's FCM.
 
 They refuse what the real ones refuse. The first also speaks the protocol of Firefox, so that a real
 browser can subscribe.
@@ -91,7 +91,7 @@ class PushService:
         self.app.add_routes([web.get("/ws", self._talk), web.post("/push/{channel}", self.push)])
 
     def subscribe(self) -> str:
-        """Return the address of a new subscription."""
+        """Return the endpoint URL of a new subscription."""
         channel = uuid.uuid4().hex
         self.channels[channel] = None
         return f"{self.url}/push/{channel}"
@@ -154,7 +154,7 @@ class PushService:
 
 
 class FakeFcm:
-    """The two addresses of Google that Firebase Cloud Messaging needs."""
+    """The two Google endpoints that Firebase Cloud Messaging needs."""
 
     SCOPE = "https://www.googleapis.com/auth/firebase.messaging"
     GRANT = "urn:ietf:params:oauth:grant-type:jwt-bearer"

@@ -138,7 +138,7 @@ def write_export(
 ) -> dict[int, int]:
     """Write the community `GUILD_ID`, and return the number of messages by channel ID.
 
-    Some messages are replies, mention somebody or have a reaction. With `file_every`, one in so
+    Some messages are replies, mention someone or have a reaction. With `file_every`, one in so
     many has an image.
     """
     rng = random.Random(seed)

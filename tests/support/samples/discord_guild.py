@@ -74,7 +74,7 @@ CHANNELS: dict[str, dict[str, tuple[int, dict[str, str]]]] = {
         "admins": (TEXT, {"@everyone": "-view", "cat": "+view"}),
     },
 }
-"""The channels of each category, with their overwrites. `cat` is a person, not a role."""
+"""The channels of each category, with their overwrites. `cat` is a user, not a role."""
 
 USERS = {
     "ann": "",

@@ -35,7 +35,7 @@ def animation(kind: str = "gif", frames: int = 3, width: int = 24, height: int =
 
 
 def photograph(kind: str = "jpeg", orientation: int = 1) -> bytes:
-    """Return a photo whose metadata have a place, an author and an orientation."""
+    """Return a photo whose metadata has a location, an author and an orientation."""
     exif = Image.Exif()
     exif[0x0112] = orientation
     exif[0x013B] = SECRET.decode()
@@ -45,9 +45,7 @@ def photograph(kind: str = "jpeg", orientation: int = 1) -> bytes:
 
 
 def phone_photo(orientation: int = 6, width: int = 400, height: int = 300) -> bytes:
-    """Return a photo with a second image behind the first (MPF, CIPA DC-007), as many phones
-    create.
-    """
+    """Return a photo with a second image appended (MPF, CIPA DC-007), as phones write it."""
     exif = Image.Exif()
     exif[0x0112] = orientation
     image = decode_image(still("jpeg", width, height))

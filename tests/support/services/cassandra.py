@@ -1,7 +1,7 @@
-"""A real Cassandra for tests: one server for all test processes of this machine.
+"""A real Cassandra server, shared by all test processes on this machine.
 
-The first process that needs it starts it, together with a keeper. The keeper ends the server once
-no test process is left, however these have ended.
+The first process that needs it starts it under a watchdog. The watchdog stops the server once the
+last test process is gone, even after a crash.
 """
 
 import atexit
@@ -188,7 +188,7 @@ def port() -> int:
             return int(told.read_text())
         told.unlink(missing_ok=True)
         failure.unlink(missing_ok=True)
-        # The keeper outlives this process.
+        # The watchdog outlives this process.
         command = ["setsid", "--fork", sys.executable, "-m", "tests.support.services.cassandra"]
         subprocess.run(command, cwd=ROOT, check=True)
         end = time.monotonic() + START_TIMEOUT_S
@@ -236,7 +236,7 @@ def reset_keyspace() -> str:
 
     shared = shared_connection()
     create_tables(shared)
-    # Later owners write with later times.
+    # Later leaders write with later timestamps.
     newest = shared.all("SELECT epoch FROM {}.epochs WHERE log = 0 ORDER BY epoch DESC LIMIT 1")
     at = ((newest[0][0] + 1) << 40) - 1 if newest else 0
     for (part,) in shared.all("SELECT DISTINCT part FROM {}.changes"):

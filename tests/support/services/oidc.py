@@ -50,7 +50,7 @@ class OidcProvider:
         return {f"HEARTH_SSO_{id}_{key}".upper(): value for key, value in keys.items()}
 
     async def visit(self, started: dict[str, Any], subject: str) -> dict[str, str]:
-        """Log in as a person does, and return what their client then sends to Hearth."""
+        """Log in as a user does, and return what their client then sends to Hearth."""
         async with (
             aiohttp.ClientSession() as http,
             http.post(started["url"], data={"sub": subject}, allow_redirects=False) as answer,
@@ -74,7 +74,7 @@ class OidcProvider:
     def _change(self, response: Any) -> Any:
         from flask import request
 
-        # The log-in page names a style sheet of another host, which browsers must not load.
+        # The login page names a style sheet of another host, which browsers must not load.
         response.headers["Content-Security-Policy"] = "default-src 'none'"
         if response.location and (code := URL(response.location).query.get("code")):
             assert request.args["code_challenge_method"] == "S256"

@@ -1,4 +1,4 @@
-"""Pebble, the test authority of Let's Encrypt, with a name server that sends all names here."""
+"""Pebble, the test CA of Let's Encrypt, with a DNS server that resolves all names locally."""
 
 import contextlib
 import json
@@ -82,7 +82,7 @@ def run_pebble(folder: Path, *, valid_s: int = 90 * DAY_S, newer: bool = False) 
     ]
     name_server += ["-defaultIPv6", "", "-http01", "", "-https01", "", "-tlsalpn01", ""]
     authority = [program, "-config", str(folder / "pebble.json"), "-dnsserver", names]
-    # Each order needs a new challenge, and some nonces are refused, as real authorities do.
+    # Each order needs a new challenge, and some nonces are rejected, as real authorities do.
     habits = {"PEBBLE_VA_NOSLEEP": "1", "PEBBLE_AUTHZREUSE": "0", "PEBBLE_WFE_NONCEREJECT": "15"}
     with contextlib.ExitStack() as stack:
         log = stack.enter_context(pebble.log.open("ab"))

@@ -150,7 +150,7 @@ def server() -> PostgresServer:
 
 
 async def open_store(place: Path | str | None) -> SqlMetadataStore:
-    """Open a directory in PostgreSQL by its address, in a file, or in memory for None."""
+    """Open a metadata store at a PostgreSQL URL, in a file, or in memory for None."""
     if isinstance(place, str):
         from hearth.store.sql.postgres import PostgresEngine
 
@@ -162,9 +162,9 @@ _open: list[SqlMetadataStore] = []
 
 
 async def shared_store() -> SqlMetadataStore:
-    """Return a directory without rows that all tests of this process share. Do not close it.
+    """Return the emptied store that all tests of this process share. Do not close it.
 
-    Connecting takes much longer than deleting the rows of another test.
+    Connecting takes much longer than deleting the previous test's rows.
     """
     if not _open:
         _open.append(await open_store(server().create()))

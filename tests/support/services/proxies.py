@@ -119,9 +119,7 @@ def haproxy(
 
 
 class Proxy:
-    """A proxy in front of servers. Only names, addresses and files of its configuration are
-    changed.
-    """
+    """A reverse proxy. Only names, addresses and paths differ from the shipped configuration."""
 
     def __init__(
         self, recipe: ProxyCommand, folder: Path, *servers: Server, port: int = 0, tls: bool = True

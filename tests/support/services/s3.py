@@ -71,7 +71,7 @@ class S3Server:
         self.process.send_signal(signal.SIGCONT)
 
     def place(self) -> BucketLocation:
-        """Return a new place without objects."""
+        """Return a new, empty bucket location."""
         return BucketLocation(BUCKET, f"test/{next(_prefixes)}", self.url, "us-east-1", KEY, SECRET)
 
     def path(self, place: BucketLocation, key: str = "") -> Path:
@@ -80,7 +80,7 @@ class S3Server:
 
 
 def settings(place: BucketLocation) -> dict[str, Any]:
-    """Return the environment variables that put the files of a server into a place."""
+    """Return the environment that stores a server's files at a bucket location."""
     return {
         "HEARTH_STORAGE_FILES": place.name,
         "HEARTH_STORAGE_S3_ENDPOINT": place.endpoint,

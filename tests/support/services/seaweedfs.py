@@ -76,7 +76,7 @@ class SeaweedServer:
                 left.unlink(missing_ok=True)
 
     def place(self) -> BucketLocation:
-        """Return a place in a new bucket."""
+        """Return a location in a new bucket."""
         bucket = f"files-{next(_buckets)}"
         self._put(f"/{bucket}", {}, "")
         return BucketLocation(bucket, "den", self.url, "us-east-1", KEY, SECRET)

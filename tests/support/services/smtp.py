@@ -1,4 +1,4 @@
-"""A real mail server on loopback, which keeps the letters that it gets."""
+"""A real SMTP server on loopback that keeps the emails it receives."""
 
 import asyncio
 import email
@@ -17,9 +17,9 @@ _LINK = re.compile(r"https?://\S+")
 
 
 class Mailbox:
-    """The letters of a mail server, and what it does with the next ones.
+    """The emails of a mail server, and what it does with the next ones.
 
-    `answer` replaces the answer to each letter, such as "451 Later". A server that `hangs` never
+    `answer` replaces the answer to each email, such as "451 Later". A server that `hangs` never
     answers. `user` and `password` are asked for if they are set.
     """
 
@@ -29,7 +29,7 @@ class Mailbox:
         self.port = 0
         self.answer = ""
         self.data_answer = ""
-        """Replaces the answer after the text. The letter is kept all the same."""
+        """Replaces the answer after the text. The email is kept all the same."""
         self.hangs = False
         self.password = ""
         self.tries = 0
@@ -49,7 +49,7 @@ class Mailbox:
     async def handle_DATA(  # noqa: N802
         self, server: SMTP, session: Session, envelope: Envelope
     ) -> str:
-        """Keep a letter."""
+        """Keep an email."""
         raw = cast(bytes, envelope.original_content)
         if not raw.isascii() and not envelope.smtp_utf8:
             return "554 This server accepts no 8-bit text"
@@ -62,7 +62,7 @@ class Mailbox:
         return AuthResult(success=data.password.decode() == self.password, handled=False)
 
     async def next(self, subject: str) -> EmailMessage:
-        """Wait for a letter whose subject has this text, and take it out."""
+        """Wait for an email whose subject has this text, and take it out."""
         await wait_until(lambda: any(subject in letter["Subject"] for letter in self.letters))
         found = next(letter for letter in self.letters if subject in letter["Subject"])
         self.letters.remove(found)
@@ -70,14 +70,14 @@ class Mailbox:
 
 
 def text_of(letter: EmailMessage, kind: str = "plain") -> str:
-    """Return the plain text or the HTML of a letter."""
+    """Return the plain text or the HTML of an email."""
     body = letter.get_body((kind,))
     assert body is not None
     return str(body.get_content()).replace("\r\n", "\n")
 
 
 def link_in(letter: EmailMessage) -> str:
-    """Return the first link in a letter."""
+    """Return the first link in an email."""
     found = _LINK.search(text_of(letter))
     assert found is not None
     return found[0]

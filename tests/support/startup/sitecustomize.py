@@ -1,4 +1,4 @@
-"""Python runs this file when a process starts that a server of the tests has started."""
+"""Runs at the start of every Python subprocess of a test server."""
 
 import sys
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""The thinning of scheduled backups, their times, and their settings."""
+"""Scheduled backups: retention, timing and settings."""
 
 import time
 from collections.abc import Iterator

@@ -1,4 +1,4 @@
-"""The settings of the console, and the figures behind its graphs."""
+"""The console's settings, and the statistics behind its charts."""
 
 from pathlib import Path
 from typing import Any
@@ -35,7 +35,7 @@ def test_the_console_chooses_no_file_no_signing_key_and_not_its_own_listener() -
     ] == []
     closed = {"updates.public_key", "console.enabled", "outside.allowed_hosts", "outside.proxy"}
     assert not closed & {*EDITABLE_SETTINGS}
-    # These two are hidden in errors only because people paste secrets into them by mistake.
+    # These two are hidden in errors only because users paste secrets into them by mistake.
     shown = {"updates.url", "backups.public_keys"}
     assert {".".join(each) for each in SECRET_SETTINGS} & {*EDITABLE_SETTINGS} - shown == {
         *WRITE_ONLY_SETTINGS

@@ -1,4 +1,4 @@
-"""Display names: cleaning, refusal of invisible names, and lowercase names of text channels."""
+"""Display names: cleaning, rejection of invisible names, and lowercase names of text channels."""
 
 from typing import Any
 

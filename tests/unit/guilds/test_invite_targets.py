@@ -1,4 +1,4 @@
-"""The lists of targeted invites, as people and spreadsheets save them."""
+"""The lists of targeted invites, as users and spreadsheets save them."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""The source that reads Discord's API, against the stand-in."""
+"""The source that reads Discord's API, against the fake."""
 
 import asyncio
 from collections.abc import AsyncIterator

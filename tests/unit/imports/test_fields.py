@@ -1,4 +1,4 @@
-"""Each field of Discord's messages, and of Hearth's stored objects, has a decided fate."""
+"""Imports account for every field of Discord's messages and Hearth's stored objects."""
 
 import pytest
 from msgspec import Struct

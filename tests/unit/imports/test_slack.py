@@ -157,7 +157,7 @@ async def test_reactions_pins_edits_apps_and_notices(tmp_path: Path) -> None:
 
 
 class Host:
-    """A stand-in for Slack's file host. It is busy at the first request."""
+    """A fake of Slack's file host. It is busy at the first request."""
 
     def __init__(self) -> None:
         self.paths: list[str] = []

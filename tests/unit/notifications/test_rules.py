@@ -35,12 +35,12 @@ def here(**more: Any) -> NotifiablePost:
 
 
 def dm(**more: Any) -> NotifiablePost:
-    """Return a message of bob in a private channel."""
+    """Return a message of bob in a DM."""
     return here(guild_id=0, channel_ancestry=(CHANNEL,), **more)
 
 
 def settings(*overrides: ChannelOverride, **more: Any) -> NotificationSettings:
-    """Return ann's settings of the guild, or of private channels."""
+    """Return ann's settings of the guild, or of DMs."""
     return NotificationSettings(user_id=ANN, guild_id=GUILD, overrides=overrides, **more)
 
 
@@ -87,7 +87,7 @@ SITUATIONS: dict[str, tuple[NotifiablePost, dict[str, Any], str]] = {
     ),
     "a role of the person": (here(**ROLE), MOD, "now role_mention"),
     "a role of others": (here(**ROLE), {}, "later all_messages"),
-    # Access, blocked people, and messages that were read
+    # Access, blocked users, and messages that were read
     "a channel that is hidden": (here(), {"may_read": False}, "never no_access"),
     "a mention in a hidden channel": (here(**MENTION), {"may_read": False}, "never no_access"),
     "a blocked author": (here(), {"blocked": frozenset({BOB})}, "never blocked"),

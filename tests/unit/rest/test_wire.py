@@ -1,4 +1,4 @@
-"""IDs, times and JSON decoding: accepted values, and the error code of each refusal."""
+"""IDs, times and JSON decoding: accepted values, and the error code of each rejection."""
 
 import json
 from datetime import UTC, datetime, timedelta

@@ -1,4 +1,4 @@
-"""Checks at the start: locks, network shares, and the end of a certificate."""
+"""Startup checks: locks, network shares and certificate expiry."""
 
 import errno
 import fcntl

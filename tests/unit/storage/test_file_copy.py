@@ -1,4 +1,4 @@
-"""A copy of files between two places never gives up the only sound one."""
+"""Copying files between backends never discards the only intact copy."""
 
 import hashlib
 import time

@@ -1,4 +1,4 @@
-"""The texts that the server writes: every language has the same gaps, and headers choose one."""
+"""Server texts have the same placeholders in every language, and headers select one."""
 
 from string import Formatter
 from typing import Any

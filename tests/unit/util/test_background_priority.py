@@ -1,4 +1,4 @@
-"""Work without hurry lets the calls of clients pass."""
+"""Background work yields to client requests."""
 
 import asyncio
 

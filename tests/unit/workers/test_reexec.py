@@ -1,4 +1,4 @@
-"""Launchers of two versions agree on the sockets of each worker."""
+"""Supervisors of different versions agree on each worker's sockets."""
 
 from msgspec.structs import replace
 

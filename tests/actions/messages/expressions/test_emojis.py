@@ -1,4 +1,4 @@
-"""Custom emojis of guilds, in one Runtime and in two."""
+"""Custom emojis of guilds."""
 
 from typing import Any
 

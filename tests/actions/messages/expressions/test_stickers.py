@@ -1,4 +1,4 @@
-"""Stickers of guilds, in one Runtime and in two."""
+"""Stickers of guilds."""
 
 from typing import Any
 

@@ -1,4 +1,4 @@
-"""Avatars, icons, banners and splashes: replies, events, stored blobs and refusals."""
+"""Avatars, icons, banners and splashes: replies, events, stored blobs and rejections."""
 
 from typing import Any
 

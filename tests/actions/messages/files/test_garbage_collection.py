@@ -1,4 +1,4 @@
-"""The collection of unused blobs after a grace period."""
+"""Garbage collection of unused blobs after a grace period."""
 
 from hearth.actions.messages.files.assets import store_blob
 from hearth.actions.messages.files.garbage_collection import (

@@ -1,4 +1,4 @@
-"""Accounts: passwords, log-in, sessions, changes and deletion."""
+"""Accounts: passwords, login, sessions, changes and deletion."""
 
 import asyncio
 import itertools
@@ -96,7 +96,7 @@ async def test_a_ticket_does_not_outlive_the_password_that_it_proves(
     hash_password = login.hash_password
 
     async def slowly(password: str) -> str:
-        # Meanwhile, the person sets another password.
+        # Meanwhile, the user sets another password.
         await app.leader.write([Credential(user_id=me, password_hash=await hash_password("new"))])
         return await hash_password(password)
 
@@ -107,7 +107,7 @@ async def test_a_ticket_does_not_outlive_the_password_that_it_proves(
     await expect_error(app, INVALID_MFA_TICKET, None, "login_with_totp", body)
 
 
-# Log-in
+# Login
 
 
 async def test_failed_logins_increase_the_wait(app: AppHarness) -> None:
@@ -212,7 +212,7 @@ async def test_users_list_and_end_their_sessions(app: AppHarness) -> None:
     assert [entity.hash for commit in app.commits for entity in commit.delete] == [known.token]
     assert await app.entry.tokens.authenticate(first) is None
     assert len((await call_with_token(app, second, "list_auth_sessions"))["user_sessions"]) == 1
-    # The device learns that somebody ended its session. The server may also have lost one.
+    # The device learns that someone ended its session. The server may also have lost one.
     for token, ended in ((first, True), (second, False), ("unknown", False)):
         answer = await call_with_token(app, second, "check_ended_session", {"token": token})
         assert answer == {"ended": ended}

@@ -143,7 +143,7 @@ async def test_the_authenticator_secret_is_stored_encrypted(app: AppHarness) -> 
 
 
 async def test_a_guild_can_require_a_second_factor_from_moderators(app: AppHarness) -> None:
-    """A moderator without a second factor is refused. Only an owner with one can require it."""
+    """A moderator without a second factor is rejected. Only an owner with one can require it."""
     dan = await register(app, "dan")
     made = await call_with_token(app, dan, "create_my_guild", {"name": "Guarded"})
     at = {"guild_id": int(made["id"])}

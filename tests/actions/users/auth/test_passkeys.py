@@ -1,4 +1,4 @@
-"""Passkeys: adding, logging in, proofs, and the rules that hold for every log-in."""
+"""Passkeys: adding, logging in, proofs, and the rules that hold for every login."""
 
 import asyncio
 import json

@@ -62,7 +62,7 @@ def use(app: AppHarness, idp: OidcProvider, mode: str = "open") -> None:
 
 
 async def back(app: AppHarness, idp: OidcProvider, subject: str) -> dict[str, Any]:
-    """Return the body that finishes a log-in."""
+    """Return the body that finishes a login."""
     return await idp.visit(
         await call_with_token(app, None, "start_sso_login", {"provider": "club"}), subject
     )
@@ -81,7 +81,7 @@ async def member(app: AppHarness, idp: OidcProvider, subject: str = "dan") -> st
 
 
 async def mine(app: AppHarness, idp: OidcProvider, token: str, purpose: str, subject: str) -> Any:
-    """Return the body that finishes a visit of somebody who is logged in."""
+    """Return the body that finishes a visit of someone who is logged in."""
     idp.claims = {"auth_time": int(app.clock.wall()), **idp.claims}
     body = {"provider": "club", "purpose": purpose, "password": PASSWORD}
     return await idp.visit(await call_with_token(app, token, "start_my_sso", body), subject)

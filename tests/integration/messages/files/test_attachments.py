@@ -1,4 +1,4 @@
-"""Files over HTTP: multipart uploads, URLs, headers, range requests and refusals."""
+"""Files over HTTP: multipart uploads, URLs, headers, range requests and rejections."""
 
 import io
 import json

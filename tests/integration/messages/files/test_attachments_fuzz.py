@@ -1,4 +1,4 @@
-"""Randomly damaged uploads are accepted or refused, and leave no files behind.
+"""Randomly damaged uploads are accepted or rejected, and leave no files behind.
 
 The ordinary tests try two hundred, and `make soak` ten thousand.
 """

@@ -43,7 +43,7 @@ NAMES = {
     "COM1": ("COM1_", "COM1"),
     "console.txt": ("console.txt", None),
     "falcon.txt": ("falcon.txt", None),
-    # Without the mark, everybody would see the hidden image.
+    # Without the mark, everyone would see the hidden image.
     "SPOILER_報告書.png": ("SPOILER_unknown.png", "SPOILER_報告書.png"),
     "SPOILER_.png": ("SPOILER_unknown.png", "SPOILER_.png"),
     "SPOILER_a.png": ("SPOILER_a.png", None),

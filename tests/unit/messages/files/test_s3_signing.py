@@ -1,4 +1,4 @@
-"""Signed addresses of a bucket, and the policy that lets the web client use them."""
+"""Presigned S3 URLs, and the policy that lets the web client use them."""
 
 import gzip
 from calendar import timegm
