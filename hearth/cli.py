@@ -1,4 +1,4 @@
-"""The `hearth` command, put together from the files in `hearth/commands`."""
+"""The `hearth` command, assembled from the modules in `hearth/commands`."""
 
 import os
 
@@ -38,7 +38,7 @@ from hearth.commands.upgrades.upgrade import upgrade
 @click.version_option(__version__, prog_name="hearth")
 def main() -> None:
     """Run and manage a Hearth chat server."""
-    # Every file of every command and child process is private, unless its code sets another mode.
+    # Files are private by default, in every command and child process.
     previous = os.umask(0o077)
     click.get_current_context().call_on_close(lambda: os.umask(previous))
 

@@ -1,4 +1,4 @@
-"""`hearth backups`: the key pair, and the encrypted backups at the place in the settings."""
+"""`hearth backups`: manages encrypted backups and their key pair."""
 
 import os
 import shlex
@@ -90,7 +90,7 @@ def key(operator: AdminClient, file: Path) -> None:
 )
 @setup_command
 def run(operator: AdminClient, take_over: bool) -> None:
-    """Make a backup now, and thin the older ones. The server can run meanwhile."""
+    """Make a backup now, and prune old ones. The server can keep running."""
     _run_backup(operator, test=False, take_over=take_over)
 
 
@@ -98,7 +98,7 @@ def run(operator: AdminClient, take_over: bool) -> None:
 @_destination_option
 @setup_command
 def list_backups(operator: AdminClient, place: str | None) -> None:
-    """List the backups at the place, the oldest first. This needs no key."""
+    """List the backups at the destination, oldest first. No key is needed."""
     config = _load_backup_config(operator, place)
     with report_errors(config), tempfile.TemporaryDirectory(prefix="hearth-backups-") as work:
         contents = with_repository(config, Path(work), lambda repository: repository.list_backups())
@@ -130,7 +130,7 @@ def test(
     place: str | None,
     scratch: Path | None,
 ) -> None:
-    """Restore a backup into a scratch folder, and compare everything.
+    """Restore a backup into a temporary directory, and verify it.
 
     With the private key, this tests the backup NAME or the newest one, on any machine. Without it,
     the server makes a new backup and tests that.
@@ -209,7 +209,7 @@ def restore(
 
 
 def _takeover_hint(operator: AdminClient) -> str:
-    """Return the end of a sentence, with a command that finds the restored data and the place."""
+    """Return the end of a sentence that gives the takeover command for the restored data."""
     argv = ["hearth", "backups", "run", "--take-over"]
     if operator.data is not None:
         argv += ["--data", operator.data]
@@ -284,7 +284,7 @@ def with_repository(
     *,
     retry: bool = False,
 ) -> T:
-    """Return the result of `use` for the backups of the settings. Raises one of `FAILURES`."""
+    """Call `use` with the configured repository. Raises one of `BACKUP_ERRORS`."""
     import asyncio
     import logging
 
@@ -297,7 +297,7 @@ def with_repository(
         async with open_repository(config.backups, work, retrier=retrier) as repository:
             return await use(repository)
 
-    logging.disable()  # The errors themselves tell the reason of a failure.
+    logging.disable()  # The raised errors already explain each failure.
     try:
         return asyncio.run(open_and_use())
     finally:
@@ -305,7 +305,7 @@ def with_repository(
 
 
 def _load_backup_config(operator: AdminClient, place: str | None) -> Config:
-    """Return the settings with the place of the command line. Exit if there is no place."""
+    """Return the configuration with `--place` applied. Exit if no destination is set."""
     config = load_stored_settings(operator.config)
     if place is not None:
         place = place if "://" in place else os.path.abspath(place)

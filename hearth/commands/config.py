@@ -1,4 +1,4 @@
-"""Reads the settings of a command, and explains in one sentence why data cannot be opened."""
+"""Loads a command's configuration, and turns startup errors into one-line messages."""
 
 import os
 from collections.abc import Generator
@@ -19,7 +19,7 @@ from hearth.util.tcp_ports import ALLOW_LOW_PORTS
 
 
 def load_config(config: Path | None, data: str | None, listen: str | None = None) -> Config:
-    """Return the settings, with the options of the command line on top. Exit if one is invalid."""
+    """Load the configuration with command-line overrides. Exit if it is invalid."""
     explicit = load_explicit_values(config, data, listen)
     names = frozenset(f"{section}.{key}" for section, table in explicit.items() for key in table)
     try:
@@ -44,9 +44,9 @@ def load_explicit_values(config: Path | None, data: str | None, listen: str | No
 
 
 def require_data(config: Config) -> None:
-    """End the command with 1 if no server has ever stored anything in the data directory.
+    """Exit with 1 if the data directory has never been used.
 
-    A node of a cluster may have none, because another node serves.
+    Cluster nodes are exempt, because the data may be on another node.
     """
     data = config.server.data
     if config.cluster.address is not None:
@@ -64,7 +64,7 @@ def require_data(config: Config) -> None:
 
 @contextmanager
 def report_errors(config: Config) -> Generator[None]:
-    """Explain in one sentence why the data cannot be opened or an address not be used, and exit."""
+    """Turn storage and listener errors into a one-line message, and exit."""
     # Most commands ask a running server and need none of these modules.
     from hearth.core.ports.errors import StorageFullError, StorageOpenError
     from hearth.net.listeners import NoInheritedSocketError

@@ -1,7 +1,6 @@
 """Lets root run commands on data that belongs to the server's user.
 
-Files that root creates in the data directory would be closed to the server. So they are handed over
-to the owner of the directory.
+The server could not read files that root creates, so they are chowned to the directory's owner.
 """
 
 import os
@@ -20,10 +19,9 @@ _MTIME_TOLERANCE_NS = 1_000_000_000
 
 @contextmanager
 def preserve_ownership(data: Path, source: Path | None = None) -> Generator[None]:
-    """Hand over what root creates in `data` during the block.
+    """After the block, chown what root has created in `data` to the directory's owner.
 
-    The owner of a new directory is that of the directory above it, or, if this is root, that of
-    `source`.
+    A new directory takes the owner of its parent or, if that is root, the owner of `source`.
     """
     if os.geteuid() != ROOT_UID:
         yield
@@ -61,10 +59,10 @@ def _get_owner(path: Path) -> tuple[int, int]:
 
 
 def _chown_tree(folder: int, uid: int, gid: int, started_ns: int) -> None:
-    """Give root's files in the open directory `folder` and below to a user.
+    """Recursively chown root's files below the open directory `folder`.
 
-    A directory whose time is older than `started_ns` has no new files, so only its directories are
-    looked at. Links are never followed: their owner could point them at files of the system.
+    A directory last modified before `started_ns` has no new files, so only its subdirectories are
+    visited. Symlinks are never followed: their owner could point them at system files.
     """
     status = os.fstat(folder)
     if status.st_uid == ROOT_UID:
@@ -85,13 +83,12 @@ def _chown_tree(folder: int, uid: int, gid: int, started_ns: int) -> None:
 
 
 def _is_owned_by_root(status: os.stat_result) -> bool:
-    """Return whether this is a file of root without another name, which may belong elsewhere."""
+    """Return whether root owns this regular file. Hard-linked files may belong elsewhere."""
     return status.st_uid == ROOT_UID and status.st_nlink == 1 and S_ISREG(status.st_mode)
 
 
 @contextmanager
 def _open_nofollow(name: str, flags: int, folder: int) -> Generator[int]:
-    """Open an entry of a directory, but no link."""
     file = os.open(name, os.O_RDONLY | os.O_NOFOLLOW | os.O_CLOEXEC | flags, dir_fd=folder)
     try:
         yield file

@@ -14,10 +14,10 @@ def format_size(count: int) -> str:
 
 
 def pluralize(count: int, noun: str) -> str:
-    """Return a number with its entity, such as "2 files"."""
+    """Return a count with its noun, such as "2 files"."""
     return f"{count} {noun}{'' if count == 1 else 's'}"
 
 
 def format_time(wall: float) -> str:
-    """Return a Unix time for people."""
+    """Format a Unix time in UTC."""
     return time.strftime("%Y-%m-%d %H:%M UTC", time.gmtime(wall))

@@ -1,4 +1,4 @@
-"""`hearth proxy`: print the settings that put Hearth behind a web server."""
+"""`hearth proxy`: prints reverse proxy configurations."""
 
 import click
 
@@ -18,7 +18,7 @@ from hearth.util.hosts import normalize_host, parse_ip
     "--port", type=click.IntRange(1, 65535), default=8080, help="Hearth's port. Default: 8080."
 )
 def proxy(domain: str, wanted: str | None, port: int) -> None:
-    """Print the lines for nginx, Caddy, Traefik and Apache."""
+    """Print a reverse proxy configuration for nginx, Caddy, Traefik or Apache."""
     try:
         host = normalize_host(domain)
     except ValueError:

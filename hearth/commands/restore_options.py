@@ -1,4 +1,4 @@
-"""Finds the data that tell a restore which accounts were deleted after its backup."""
+"""Restore options that locate newer data, so that deleted accounts stay deleted."""
 
 import os
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""`hearth serve` on a new server: decides whether it has a setup page, and prints its link."""
+"""`hearth serve` on a new server: offers the setup page and prints its link."""
 
 import os
 from collections.abc import Callable
@@ -16,14 +16,14 @@ from hearth.util.addresses import LOOPBACK
 from hearth.util.hosts import format_host_port, is_private
 
 SETUP_PENDING_FILE = "setup.pending"
-"""File in the data directory from the first start with a setup page until the first account."""
+"""Marker file that exists from the first start with a setup page until the first account."""
 
 
 def should_offer_setup(config: Config, explicit: ConfigValues) -> bool:
-    """Return whether this start has a setup page. `explicit` are the settings of the operator.
+    """Return whether to offer the setup page. `explicit` are the values that the operator set.
 
-    The page opens a port to other machines. A server that an earlier version has run, or whose
-    settings name its addresses, never gets it.
+    The page opens a port to other machines. It is therefore never offered for existing data, or if
+    the configuration already sets the addresses.
     """
     data, storage = config.server.data, config.storage
     inherits = os.environ.get("LISTEN_PID") == str(os.getpid())
@@ -31,17 +31,17 @@ def should_offer_setup(config: Config, explicit: ConfigValues) -> bool:
         return False
     if (data / SETUP_PENDING_FILE).exists():
         return True
-    # A database elsewhere can have data that this directory knows nothing of.
+    # An external database may hold data even if this directory is empty.
     return not has_data(data) and storage.metadata is None and storage.messages is None
 
 
 def serve_with_setup(
     read: Callable[[], Config], ready: Callable[[str], None], claim: Callable[[str], None]
 ) -> int:
-    """Serve until SIGTERM or SIGINT; return the exit code.
+    """Serve until SIGTERM or SIGINT, and return the exit code.
 
-    After each choice, continue with the settings of `read`. Of several workers, only the first one
-    runs until the page has closed.
+    After each choice on the page, restart with the configuration from `read`. Workers start only
+    after the page has closed.
     """
     from hearth.commands.workers import get_worker_count, serve_with_workers
     from hearth.server.run import run, serve
@@ -89,7 +89,7 @@ def serve_with_setup(
 
 
 def _settings_for_setup(config: Config) -> Config:
-    """Return the settings with the address that a server has until a choice is made."""
+    """Return the configuration, restricted to loopback until a choice is made."""
     if (config.server.data / SETUP_CHOICE_FILE).exists():
         return config
     loopback = (format_host_port(LOOPBACK, config.setup.port),)
@@ -113,5 +113,5 @@ def _print_setup_link(page: str, claim: str, *, behind_nat: bool) -> None:
         )
     if urlsplit(claim).hostname == LOOPBACK and not behind_nat:
         lines.append(f"To try Hearth on this machine only, create your account here: {claim}")
-    # Scripts read standard output, and the log is kept, so the link goes to neither.
+    # The link is a secret. Keep it out of stdout, which scripts read, and out of the logger.
     click.echo("\n".join([*lines, ""]), err=True)

@@ -1,4 +1,4 @@
-"""`hearth serve` with several workers: what the launcher says, and what each worker does."""
+"""`hearth serve` with several workers: starts the supervisor, and gives each child its role."""
 
 import os
 from collections.abc import Callable, Sequence
@@ -26,10 +26,10 @@ def serve_with_workers(
     claim: Callable[[str], None],
     set_up: Callable[[Worker], int] | None = None,
 ) -> int:
-    """Serve with `count` workers until SIGTERM or SIGINT; return the exit code.
+    """Serve with `count` workers until SIGTERM or SIGINT, and return the exit code.
 
-    `ready` gets each address, and `claim` a claim link if nobody can log in yet. On a new server,
-    the first owner runs `set_up`, which returns its exit code.
+    `ready` receives each URL, and `claim` a claim link if there are no accounts. On a new server,
+    the first leader runs `set_up`, which returns its exit code.
     """
     from hearth.net.rest.static import preload_assets
     from hearth.server.run import run, serve
@@ -52,7 +52,7 @@ def serve_with_workers(
     is_node = config.cluster.address is not None
     if is_node:
         import_postgres()  # Says how to install the driver, which the next import needs.
-        import_module("hearth.server.cluster.worker")  # All processes then share its memory.
+        import_module("hearth.server.cluster.worker")  # Import before forking, to share the memory.
 
     def work(worker: Worker) -> int:
         try:
@@ -93,7 +93,7 @@ def serve_with_workers(
 async def _serve_in_cluster(
     config: Config, worker: Worker, ready: Callable[[str], None], claim: Callable[[str], None]
 ) -> None:
-    """Run one process of a node. It prints by itself, because an owner can come much later."""
+    """Run one process of a node. It prints directly, since an election can take a long time."""
     from hearth.server.cluster.node import serve_node
     from hearth.server.cluster.worker import serve_node_worker
 

@@ -1,4 +1,4 @@
-"""The settings of Hearth: `sections` defines them, `load` reads them, `docs` describes them."""
+"""Configuration: `sections` defines it, `load` reads it, and `docs` documents it."""
 
 from hearth.config.load import ConfigError, env_var_name, load
 from hearth.config.sections import (

@@ -1,4 +1,4 @@
-"""Fills in the settings that follow from `names` in [tls], and those of the setup page."""
+"""Derives settings from `tls.names` and from the setup page's choice."""
 
 from pathlib import Path
 from typing import Any
@@ -8,7 +8,7 @@ from hearth.util.addresses import wildcard_host
 from hearth.util.hosts import format_host_port, format_origin, is_private
 
 ConfigValues = dict[str, dict[str, Any]]
-"""The settings that somebody has set, by section and key."""
+"""Explicitly set values, by section and key."""
 
 ISSUED_CERT_FILE = "tls/server.pem"
 """File in the data directory with the certificate for `names`, and its key."""
@@ -32,7 +32,7 @@ def is_network_unconfigured(values: ConfigValues) -> bool:
 
 
 def uses_setup_choice(values: ConfigValues) -> bool:
-    """Return whether the choice of the setup page counts beside these settings."""
+    """Return whether the setup page's choice applies alongside these values."""
     return "listen" not in values["http"] and not values["cluster"].get("address")
 
 
@@ -75,7 +75,7 @@ def check_tls_names(values: ConfigValues) -> str | None:
 
 
 def derive_from_names(values: ConfigValues) -> None:
-    """Add the files of the certificate, the addresses and the URL."""
+    """Add the certificate paths, the listen addresses and the public URL."""
     tls, http = values["tls"], values["http"]
     if not tls.get("names"):
         return

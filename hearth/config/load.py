@@ -18,7 +18,7 @@ from hearth.config.values import PROVIDER_ID_PATTERN, Host, Ip, IpPort, Network,
 
 
 class ConfigError(Exception):
-    """An invalid setting. The text is one sentence that names the place and the valid values."""
+    """An invalid setting. The message gives its source and the valid values."""
 
 
 def load(
@@ -26,10 +26,10 @@ def load(
     environ: Mapping[str, str] | None = None,
     given: Mapping[str, str] | None = None,
 ) -> Config:
-    """Return the settings: the defaults, replaced by `file`, then the environment, then `given`.
+    """Load the configuration. `given` overrides the environment, which overrides `file`.
 
-    `environ` replaces the environment of this process. `given` maps "section.key" to the text of a
-    command line option. Raises ConfigError.
+    `environ` defaults to the process environment. `given` maps "section.key" to the text of a
+    command-line option. Raises ConfigError.
     """
     return build_config(read_values(file, environ, given))
 
@@ -66,7 +66,7 @@ def read_values(
 
 
 def apply_setup_choice(values: ConfigValues) -> ConfigValues:
-    """Return the settings with those that the setup page has stored. Raises ConfigError."""
+    """Merge in the values that the setup page has stored. Raises ConfigError."""
     file = derived.get_data_dir(values) / derived.SETUP_CHOICE_FILE
     if derived.uses_setup_choice(values) and os.path.exists(file):
         derived.merge_setup_choice(values, read_values(file, {}))
@@ -74,7 +74,7 @@ def apply_setup_choice(values: ConfigValues) -> ConfigValues:
 
 
 def build_config(values: ConfigValues) -> Config:
-    """Return the settings with their defaults. Raises ConfigError if they contradict each other."""
+    """Apply the defaults. Raises ConfigError if the values conflict."""
     if values["http"].get("listen") == ():
         raise ConfigError("listen in section [http] must name at least one address.")
     if len(values["tls"].keys() & {"certificate", "key"}) == 1:
@@ -136,7 +136,7 @@ def _read_sso_providers(
 
 
 def _check_cluster(values: Mapping[str, Mapping[str, Any]]) -> None:
-    """Raise ConfigError if this machine is a node of a cluster that lacks something."""
+    """Raise ConfigError if the cluster configuration is incomplete."""
     cluster, storage = values["cluster"], values["storage"]
     if not cluster.get("address"):
         if given := [key for key, value in cluster.items() if value and key != "roles"]:
@@ -164,7 +164,7 @@ def _check_cluster(values: Mapping[str, Mapping[str, Any]]) -> None:
 
 
 def parse_option(source: str, section: str, key: str, text: str) -> Any:
-    """Return the value of one key, from the text of an option `source`. Raises ConfigError."""
+    """Parse the text of the option `source` as a setting's value. Raises ConfigError."""
     return _validate(source, section, key, text, strict=False)
 
 
@@ -208,7 +208,7 @@ def _validate(source: str, section: str, key: str, value: Any, *, strict: bool) 
     try:
         return convert_value(kind, value, strict=strict)
     except msgspec.ValidationError:
-        # A wrong place for backups can have a password in it.
+        # An invalid backup URL can contain a password.
         hidden = (family, key) in {*SECRET_SETTINGS, ("backups", "place")}
         actual = "" if hidden else f", not {value!r}"
         raise ConfigError(

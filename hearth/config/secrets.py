@@ -1,4 +1,4 @@
-"""Finds the secrets in the settings, so that a report can leave them out."""
+"""Collects the secrets in the configuration, so that reports can redact them."""
 
 from urllib.parse import unquote
 
@@ -6,7 +6,7 @@ from hearth.config.load import SECRET_SETTINGS
 from hearth.config.sections import Config
 
 MIN_SECRET_LENGTH = 8
-"""Minimum length of a secret that is looked for. Shorter ones would match usual words."""
+"""Shorter secrets are not redacted, because they would match ordinary words."""
 
 
 def collect_secrets(config: Config) -> list[str]:

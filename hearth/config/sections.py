@@ -81,27 +81,30 @@ class ServerConfig(Struct, frozen=True, kw_only=True):
     """The data directory and the name of the server."""
 
     data: Annotated[Path, Meta(description="a directory path")] = Path("data")
-    """The directory that holds everything: messages, metadata, files and the admin socket. It is
-    created at the first start. A relative path starts at the directory where Hearth is started.
-    Keep it on a local disk: on a network share (NFS, SMB), both databases can lose data."""
+    """The directory for messages, metadata, files and the admin socket. It is created on the first
+    start. A relative path is resolved against the working directory. Keep it on a local disk: on a
+    network share (NFS, SMB), both databases can lose data.
+    """
 
     expect_data: Boolean = False
-    """Whether Hearth refuses to create a new server if the data directory is empty. Set `true` once
-    your server has members. A disk or volume that is not mounted then stops the start, instead of
-    showing everybody an empty server. Nodes of a cluster ignore this setting."""
+    """Whether startup fails if the data directory is empty. Set this to `true` once your server has
+    users, so that an unmounted volume does not result in a new, empty server. Cluster nodes ignore
+    this setting.
+    """
 
     name: Annotated[
         str, Meta(min_length=1, max_length=100, description="text of 1 to 100 characters")
     ] = "Hearth"
-    """The name of this server, which people see."""
+    """The server name that users see."""
 
     workers: WorkerCount = 1
-    """The number of processes that serve clients on the same port. "auto" means one for each
-    processor core. With two or more, one further process makes all changes."""
+    """The number of processes that serve clients on the same port. "auto" means one per CPU core.
+    With two or more, an additional leader process handles all writes.
+    """
 
 
 class HttpConfig(Struct, frozen=True, kw_only=True):
-    """The addresses of the HTTP API, the gateway and the web client, and limits for connections."""
+    """Listen addresses and connection limits for the API, the gateway and the web client."""
 
     listen: tuple[ListenAddress, ...] = ("127.0.0.1:8080",)
     """The addresses that Hearth listens on. The default is reachable from this machine only.
@@ -111,28 +114,29 @@ class HttpConfig(Struct, frozen=True, kw_only=True):
     there are such sockets and `listen` does not name them, they replace all addresses here."""
 
     public_url: Origin | None = None
-    """The URL that people and bots outside use. Hearth makes links and the address of the gateway
-    from it (`wss://` for `https://`). If it is not set, each client is told the host that it
-    connected to."""
+    """The external URL of this server. Hearth derives links and the gateway URL from it (`wss://`
+    for `https://`). By default, each client gets the host that it connected to.
+    """
 
     trusted_proxies: tuple[TrustedProxy, ...] = ()
     """The proxies whose `X-Forwarded-For`, `X-Forwarded-Proto` and `X-Forwarded-Host` headers are
-    believed; `unix` means every client of a Unix socket. The client is then the right-most address
-    in `X-Forwarded-For` that is not a trusted proxy, and limits per address apply to it. These
-    headers are ignored from anyone else. Without this setting, all clients of a proxy share its
-    address and its limits."""
+    trusted; `unix` means every client of a Unix socket. The client address, to which per-address
+    limits apply, is the rightmost entry in `X-Forwarded-For` that is not a trusted proxy. Without
+    this setting, the headers are ignored, and all clients of a proxy share its address and limits.
+    """
 
     head_timeout_s: Seconds = 15.0
-    """Time for a client to send a whole request head, or to finish its TLS handshake. Then the
-    connection is closed, so that idle connections cannot use up the server. A body may pause for
-    the same time before `body_rate_bytes` applies, and a client may pause for four times as long
-    while it reads a response."""
+    """Timeout for a client to send its request headers or finish its TLS handshake, so that idle
+    connections cannot exhaust the server. A request body gets the same grace period before
+    `body_rate_bytes` applies. A client may stall for four times as long while it reads a response.
+    """
 
     body_rate_bytes: Annotated[
         int, Meta(ge=1, le=1 << 30, description="a whole number of bytes a second, at least 1")
     ] = 500
-    """Minimum average speed of a request body, in bytes per second, once `head_timeout_s` is over.
-    The connection of a slower client is closed."""
+    """Minimum average transfer rate of a request body, in bytes per second, after `head_timeout_s`.
+    Slower clients are disconnected.
+    """
 
     connections_per_address: Annotated[
         int, Meta(ge=1, le=1 << 20, description="a whole number from 1 to 1048576")
@@ -156,8 +160,9 @@ class TlsConfig(Struct, frozen=True, kw_only=True):
     name. Write names with other letters than a to z in their `xn--` form."""
 
     more_names: PrivateHosts = ()
-    """Further private names and addresses for a certificate of the server's own authority, such as
-    the address in a VPN. Other certificates ignore them. Links keep the first of `names`."""
+    """Additional private names and addresses, such as a VPN address, for certificates from the
+    local CA. Other issuers ignore them. Links still use the first of `names`.
+    """
 
     issuer: Literal["auto", "acme", "own"] = "auto"
     """The source of the certificate for `names`. `acme` is the authority of `acme_directory`, and
@@ -166,16 +171,18 @@ class TlsConfig(Struct, frozen=True, kw_only=True):
     private, and otherwise `acme`."""
 
     acme_directory: AcmeDirectoryUrl = LETS_ENCRYPT
-    """The directory of an authority that speaks ACME. The default is Let's Encrypt."""
+    """The ACME directory URL. The default is Let's Encrypt."""
 
     acme_root: RootFile | None = None
-    """File with the root certificate that `acme_directory` itself uses for HTTPS, in PEM. Only
-    private authorities need it."""
+    """PEM file with the root certificate that verifies `acme_directory` itself. Only private CAs
+    need it.
+    """
 
     redirect: tuple[RedirectAddress, ...] = ()
-    """Addresses for plain HTTP beside `names`. They answer the authority, show the help page for
-    home networks, and send everyone else to HTTPS. If this is not set, Hearth tries port 80 of each
-    address on which it has port 443. An empty list in the settings turns that off."""
+    """Plain HTTP addresses to use with `names`. They serve ACME challenges and the help page for
+    home networks, and redirect everything else to HTTPS. By default, Hearth tries port 80 wherever
+    it listens on port 443. An empty list turns this off.
+    """
 
     certificate: FilePath | None = None
     """File with a certificate that you renew yourself, followed by the intermediate certificates,
@@ -183,7 +190,7 @@ class TlsConfig(Struct, frozen=True, kw_only=True):
     creates one for tests."""
 
     key: KeyFile | None = None
-    """File with the private key of the certificate, in PEM and without a password."""
+    """PEM file with the certificate's unencrypted private key."""
 
     @property
     def uses_local_ca(self) -> bool:
@@ -211,18 +218,20 @@ class SetupConfig(Struct, frozen=True, kw_only=True):
     """Whether a new server offers the page."""
 
     host: SetupHost | None = None
-    """The only address of this machine that the page and its choices open to other machines. If it
-    is not set, the page uses the main address, and the choices use every address."""
+    """Restricts the page, and the configuration that it creates, to one address of this machine. By
+    default, the page uses the main address and the configuration uses all addresses.
+    """
 
     port: SetupPort = 8080
-    """The port of the page. The server has the same port on 127.0.0.1 until you choose, and behind
-    a proxy."""
+    """The setup page's port. Until you make a choice, and behind a proxy, the server also listens
+    on this port on 127.0.0.1.
+    """
 
     https_port: SetupPort = 443
     """The port for HTTPS. Public authorities connect to ports 443 and 80 only."""
 
     http_port: SetupPort = 80
-    """The port that sends visitors to HTTPS."""
+    """The port that redirects to HTTPS."""
 
 
 class MetricsConfig(Struct, frozen=True, kw_only=True):
@@ -237,7 +246,7 @@ class LogConfig(Struct, frozen=True, kw_only=True):
     """The log, which is written to standard error."""
 
     level: Literal["debug", "info", "warning", "error"] = "info"
-    """The least severe level that is written."""
+    """The minimum severity to log."""
 
 
 class LimitsConfig(Struct, frozen=True, kw_only=True):
@@ -254,9 +263,10 @@ class RegistrationConfig(Struct, frozen=True, kw_only=True):
     """New accounts."""
 
     mode: Literal["open", "invite", "closed"] = "invite"
-    """The people who can create an account themselves. `open` means everyone, `invite` means people
-    with an invite to a community of this server, and `closed` means no one. The operator can always
-    create accounts, or a link for it (`hearth admin user create`, `hearth admin claim`)."""
+    """Controls who can register. `open` means everyone, `invite` means anyone with an invite to a
+    community on this server, and `closed` means no one. You can always create accounts or signup
+    links with `hearth admin user create` and `hearth admin claim`.
+    """
 
 
 class ApplicationsConfig(Struct, frozen=True, kw_only=True):
@@ -268,7 +278,7 @@ class ApplicationsConfig(Struct, frozen=True, kw_only=True):
     create` works with every value."""
 
     per_person: Annotated[int, Meta(ge=1, le=1000, description="a number from 1 to 1000")] = 10
-    """The number of applications at which a person cannot create another one."""
+    """Maximum number of applications per user."""
 
 
 class DiscoveryConfig(Struct, frozen=True, kw_only=True):
@@ -288,7 +298,7 @@ class ConsoleConfig(Struct, frozen=True, kw_only=True):
 
 
 class StorageConfig(Struct, frozen=True, kw_only=True):
-    """Limits for the data directory, and the places of metadata, messages and files."""
+    """Storage backends for metadata, messages and files, and disk limits."""
 
     metadata: PostgresUrl | None = None
     """The PostgreSQL database (version 15 or later) for accounts, communities, roles and settings.
@@ -334,8 +344,9 @@ class StorageConfig(Struct, frozen=True, kw_only=True):
     """
 
     s3_endpoint: BucketEndpoint | None = None
-    """The URL of the S3 server. If it is not set, Hearth uses Amazon's server of `s3_region`.
-    Several URLs must lead to the same bucket: if one does not answer, Hearth uses the next."""
+    """The S3 endpoint URL. The default is Amazon S3 in `s3_region`. Several URLs must serve the
+    same bucket: if one does not respond, Hearth fails over to the next.
+    """
 
     s3_region: BucketRegion = "us-east-1"
     """The region of the bucket. Many servers accept any value."""
@@ -368,34 +379,34 @@ class BackupsConfig(Struct, frozen=True, kw_only=True):
     """
 
     place: BackupUrl | None = None
-    """The folder, S3 bucket or SFTP folder that gets the backups. Each server needs a place of its
-    own. In an SFTP address, `/~/` means the home folder of the user."""
+    """The backup destination: a directory, an S3 bucket or an SFTP directory. Each server needs its
+    own. In an SFTP URL, `/~/` is the user's home directory.
+    """
 
     public_keys: tuple[AgePublicKey, ...] = ()
     """The keys that backups are encrypted for. Each of their private keys can restore a backup.
     `hearth backups key FILE` creates a pair. After a change, all files are sent again."""
 
     at: tuple[TimeOfDay, ...] = ("03:00",)
-    """The times of the backups on each day, in the time zone of this machine. With an empty list,
-    only `hearth backups run` makes backups."""
+    """The daily backup times, in this machine's time zone. With an empty list, only `hearth backups
+    run` makes backups.
+    """
 
     keep_days: PeriodCount = 7
-    """The number of days whose last backup is kept. Days without a backup do not count."""
+    """The number of daily backups to keep. Days without a backup do not count."""
 
     keep_weeks: PeriodCount = 4
-    """The number of weeks whose last backup is kept."""
+    """The number of weekly backups to keep."""
 
     keep_months: PeriodCount = 12
-    """The number of months whose last backup is kept. Deleted messages stay in backups for this
-    time."""
+    """The number of monthly backups to keep. Deleted messages stay in backups for this long."""
 
     test_days: PeriodCount = 7
     """Days between two test restores, each of which downloads a whole backup. 0 means that only
     `hearth backups test` makes them."""
 
     s3_endpoint: BucketEndpoint | None = None
-    """The URL of the S3 server for backups. If it is not set, Hearth uses Amazon's server of
-    `s3_region`."""
+    """The S3 endpoint URL for backups. The default is Amazon S3 in `s3_region`."""
 
     s3_region: BucketRegion = "us-east-1"
     """The region of the bucket for backups. Many servers accept any value."""
@@ -408,11 +419,12 @@ class BackupsConfig(Struct, frozen=True, kw_only=True):
     """The secret of the access key. The environment variable keeps it out of the settings file."""
 
     sftp_key: SftpKey | None = None
-    """File with the private SSH key with which Hearth logs in, without a passphrase."""
+    """File with the private SSH key for SFTP, without a passphrase."""
 
     sftp_password: Password | None = None
-    """The password with which Hearth logs in, if the SFTP server takes no key. The environment
-    variable keeps it out of the settings file."""
+    """The SFTP password, if the server does not accept keys. Use the environment variable to keep
+    it out of the config file.
+    """
 
     sftp_host_keys: tuple[Fingerprint, ...] = ()
     """The fingerprints of the SFTP server's host keys. Hearth logs in only at a server with one of
@@ -420,7 +432,7 @@ class BackupsConfig(Struct, frozen=True, kw_only=True):
 
 
 class MediaConfig(Struct, frozen=True, kw_only=True):
-    """Limits for the files in messages."""
+    """Limits for attachments."""
 
     file_bytes: Bytes = 100 << 20
     """Maximum size of one file. 0 turns off uploads. A proxy in front of Hearth must allow the same
@@ -438,14 +450,14 @@ class MediaConfig(Struct, frozen=True, kw_only=True):
     """Maximum size of all files in one community. 0 means no limit."""
 
     allowed_types: tuple[FileType, ...] = ()
-    """The only files that messages can have, by type (`image/png`, `image/*`) or ending (`.pdf`).
-    An empty list allows all. The content decides the type of images, sounds and videos. For other
-    files the ending decides, then the client's own statement. Files of unknown type are
+    """The allowed attachment types, as MIME types (`image/png`, `image/*`) or extensions (`.pdf`).
+    An empty list allows all. Images, audio and video are detected by content. Other files are
+    detected by extension, then by the type that the client declares. Unknown types count as
     `application/octet-stream`.
     """
 
     denied_types: tuple[FileType, ...] = ()
-    """Files that no message can have, in the same form. This list wins over `allowed_types`."""
+    """The forbidden attachment types, in the same format. This overrides `allowed_types`."""
 
     sticker_packs: tuple[GuildId, ...] = ()
     """IDs of communities whose stickers everybody on this server can send, in every channel.
@@ -454,8 +466,8 @@ class MediaConfig(Struct, frozen=True, kw_only=True):
     cache_bytes: Annotated[
         int, Meta(ge=1 << 20, le=1 << 50, description="a whole number of bytes, at least 1 MiB")
     ] = 2 << 30
-    """Approximate size of `cache/`, which holds images in other sizes and formats. The images
-    that were not requested for the longest time are deleted, and created again when needed.
+    """Approximate size of `cache/`, which holds resized and converted images. The least recently
+    used ones are evicted, and recreated on demand.
     """
 
 
@@ -505,9 +517,10 @@ class VoiceConfig(Struct, frozen=True, kw_only=True):
     talk through Hearth instead."""
 
     viewer_kbps: Kbps = 0
-    """Maximum video bandwidth to one person, in kbit/s. If more is shown, the quality is reduced.
-    Videos that still do not fit are paused, and shared screens are the last to be paused. 0 means
-    as much as the connection of the person allows."""
+    """Maximum video bandwidth per viewer, in kbit/s. Above it, quality is reduced. Streams that
+    still do not fit are paused, screen shares last. 0 means as much as the viewer's connection
+    allows.
+    """
 
     upload_kbps: Kbps = 0
     """Maximum video bandwidth to all people together, in kbit/s, for a server on a home connection.
@@ -542,7 +555,7 @@ class PushConfig(Struct, frozen=True, kw_only=True):
 
 
 class OutboundConfig(Struct, frozen=True, kw_only=True):
-    """Requests that Hearth sends to other servers: to push services, to bots, for previews."""
+    """Outbound requests to push services, bots and linked pages."""
 
     allowed_hosts: tuple[OutboundHost, ...] = ()
     """Internal hosts that Hearth may send requests to, such as a push service in your own network.
@@ -591,20 +604,22 @@ class InteractionsConfig(Struct, frozen=True, kw_only=True):
     """[Interactions](../bots/interactions.md): commands, buttons and forms that bots answer."""
 
     by_http: Boolean = False
-    """Whether applications can get their interactions at an address of their own, instead of the
-    gateway. Everybody who owns an application can then make Hearth send requests. Addresses in your
-    own network must be in `allowed_hosts` of `[outside]`."""
+    """Whether applications can receive interactions at an HTTP endpoint instead of through the
+    gateway. Any application owner can then make Hearth send requests. Endpoints in your own network
+    must be in `allowed_hosts` of `[outside]`.
+    """
 
     answer_seconds: ResponseSeconds = 3
-    """The time that a bot has for its first answer. Raise it if your bots run on slow machines."""
+    """Timeout for a bot's initial response. Raise it if your bots run on slow machines."""
 
 
 class ModerationConfig(Struct, frozen=True, kw_only=True):
     """[Moderation](../moderate/index.md) in communities."""
 
     keep_deleted_hours: RetentionHours = 168
-    """The time for which channels, roles and messages that a moderator deleted can be restored, and
-    other actions undone. Afterwards they are erased. A change also counts for earlier deletions."""
+    """How long moderator actions can be undone. After that, deleted channels, roles and messages
+    are erased. A change also applies to earlier deletions.
+    """
 
 
 class ImportsConfig(Struct, frozen=True, kw_only=True):
@@ -619,15 +634,17 @@ class ImportsConfig(Struct, frozen=True, kw_only=True):
     file."""
 
     discord_url: Origin = "https://discord.com"
-    """The address of Discord's API and login page. Bot tokens are sent there. Change it only to try
-    an import with a stand-in."""
+    """The base URL of Discord's API and login page. Bot tokens are sent there. Change it only to
+    test imports against a mock server.
+    """
 
     discord_files_url: Origin = "https://cdn.discordapp.com"
-    """The address of Discord's images, emojis and stickers."""
+    """The base URL of Discord's CDN for images, emojis and stickers."""
 
     requests_per_second: RequestRate = 40
-    """The most requests that Hearth sends with one bot token in a second. Discord allows 50 to most
-    bots. Lower the number if another program uses the same bot."""
+    """Maximum requests per second for one bot token. Discord allows most bots 50. Lower this if
+    another program uses the same bot.
+    """
 
     slack_files: Boolean = True
     """Whether an import from Slack downloads attachments and profile images from Slack's file
@@ -635,8 +652,7 @@ class ImportsConfig(Struct, frozen=True, kw_only=True):
     """
 
     slack_files_url: Origin | None = None
-    """An address that gets the requests for Slack's file hosts. Set it only to try an import with a
-    stand-in."""
+    """A URL that replaces Slack's file hosts. Set it only to test imports against a mock server."""
 
 
 class EmailConfig(Struct, frozen=True, kw_only=True):
@@ -647,25 +663,27 @@ class EmailConfig(Struct, frozen=True, kw_only=True):
     """
 
     server: SmtpHost | None = None
-    """The mail server that delivers Hearth's emails, such as that of your email provider."""
+    """The SMTP server, such as your email provider's."""
 
     port: SmtpPort | None = None
-    """The port of the mail server. If it is not set, `tls` decides: 587 for `starttls`, 465 for
-    `tls`, and 25 for `none`."""
+    """The SMTP port. The default depends on `tls`: 587 for `starttls`, 465 for `tls`, and 25 for
+    `none`.
+    """
 
     tls: Literal["starttls", "tls", "none"] = "starttls"
-    """Encryption of the connection. `starttls` begins without it and then switches, `tls` encrypts
-    from the start. `none` is only for a mail server on this machine. The certificate must be valid
-    for the name in `server`."""
+    """Connection security. `starttls` upgrades a plain connection, and `tls` uses implicit TLS. Use
+    `none` only for an SMTP server on this machine. The certificate must be valid for the name in
+    `server`.
+    """
 
     user: SmtpUser | None = None
-    """The user with which Hearth logs in at the mail server. Without it, Hearth does not log in."""
+    """The SMTP username. Without it, Hearth does not authenticate."""
 
     password: Password | None = None
     """The password of `user`. The environment variable keeps it out of the settings file."""
 
     sender: SenderAddress | None = None
-    """The address that emails come from. Many mail servers accept only the address of `user`."""
+    """The From address. Many SMTP servers accept only the address of `user`."""
 
     text: Boolean = True
     """Whether digests may contain the text of messages. Every person can also turn it off for
@@ -676,17 +694,20 @@ class UpdatesConfig(Struct, frozen=True, kw_only=True):
     """[Upgrades](../operate/upgrade.md), and the way back."""
 
     url: ReleaseUrl | None = None
-    """A page that names the files of the newest release, such as its list of hashes. Hearth reads
-    it at each start and once a day, and tells the operators of a newer version. It installs
-    nothing. Without this setting, Hearth asks nobody."""
+    """A page that lists the latest release's files, such as its checksum file. Hearth reads it at
+    startup and once a day, and alerts the operators to a newer version. It installs nothing.
+    Without this setting, Hearth does not check for updates.
+    """
 
     public_key: ReleaseKey | None = None
-    """The public key whose signature `hearth upgrade` demands. If it is not set, it is the key that
-    has signed the installed version."""
+    """The public key with which `hearth upgrade` verifies releases. The default is the key that
+    signed the installed version.
+    """
 
     snapshot: Boolean = True
-    """Whether Hearth makes a snapshot before a new version changes the form of the data. Without
-    one, `hearth rollback` cannot go back. Set `false` only if you make a backup yourself."""
+    """Whether to take a snapshot before a new version migrates the data. `hearth rollback` needs
+    it. Set `false` only if you make a backup yourself.
+    """
 
     snapshot_days: Annotated[
         int, Meta(ge=1, le=3650, description="a whole number of days from 1 to 3650")
@@ -716,8 +737,7 @@ class ClusterConfig(Struct, frozen=True, kw_only=True):
     without it. The environment variable keeps it out of the settings file."""
 
     name: NodeName | None = None
-    """The name of this node in `hearth cluster` and in logs. Each node needs a name of its own. If
-    it is not set, it is the name of the machine."""
+    """This node's unique name in `hearth cluster` and in logs. The default is the host name."""
 
     roles: NodeRoles = ("gateway", "rest", "voice", "jobs")
     """The [tasks](../scale/cluster.md#roles) of this node: `gateway` keeps the connections of
@@ -725,7 +745,7 @@ class ClusterConfig(Struct, frozen=True, kw_only=True):
     searches, link previews and notifications, and one of them is the owner."""
 
     region: Region | None = None
-    """The place of this machine. Voice channels can choose a region for their calls."""
+    """This machine's region. Voice channels can choose a region for their calls."""
 
 
 class SsoConfig(Struct, frozen=True, kw_only=True):
@@ -736,18 +756,19 @@ class SsoConfig(Struct, frozen=True, kw_only=True):
     """
 
     issuer: IssuerUrl | None = None
-    """The address of the provider, without `/.well-known/openid-configuration`. It is required.
-    Accounts are linked to this address: if it changes, people must link them again."""
+    """The provider's issuer URL, without `/.well-known/openid-configuration`. Required. Accounts
+    are linked to this URL: if it changes, users must link them again.
+    """
 
     client_id: ClientId | None = None
-    """The ID under which the provider knows this server. It is required."""
+    """This server's client ID at the provider. Required."""
 
     client_secret: ClientSecret | None = None
     """The secret of this client. Leave it out for a public client. The environment variable keeps
     it out of the settings file."""
 
     name: ProviderName | None = None
-    """The name on the button of the log-in page. If it is not set, the button shows the ID."""
+    """The label of the login button. The default is the ID."""
 
     new_accounts: Literal["registration", "open", "invite", "closed"] = "registration"
     """The people of this provider who can create an account. `open` means all of them, `invite`

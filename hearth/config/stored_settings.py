@@ -1,7 +1,7 @@
-"""The settings that operators can change in the console, and how they join those of the file.
+"""The settings that are editable in the console, and how they merge with the config file.
 
-Settings are named `section.key`. No setting in this list names a program, a key for signatures or
-a file that Hearth reads.
+Settings are named `section.key`. None of them may name an executable, a signing key or a file that
+Hearth reads.
 """
 
 from collections.abc import Collection, Mapping
@@ -31,7 +31,7 @@ RESTART_REQUIRED = (
     *TURN_SETTINGS,
     *_qualify("push", "contact content"),
 )
-"""Settings that count from the next start on. All others count at once."""
+"""Settings that take effect at the next start. All others apply immediately."""
 
 EDITABLE_SETTINGS = (
     "server.name",
@@ -63,7 +63,7 @@ WRITE_ONLY_SETTINGS: Mapping[str, tuple[str, ...]] = {
     "voice.turn_secret": (),
     "gifs.api_key": ("gifs.provider",),
 }
-"""Settings that nobody can read again, each with the settings that say who gets the secret."""
+"""Secrets that cannot be read back, each with the settings that decide who receives it."""
 
 _LOCKED_TOGETHER = (
     SMTP_SETTINGS,
@@ -71,7 +71,7 @@ _LOCKED_TOGETHER = (
     TURN_SETTINGS,
     GIF_SETTINGS,
 )
-"""If the file sets one setting of a group, all are fixed: its secrets must not go elsewhere."""
+"""If the file sets one setting of a group, all are locked, so its secret cannot be diverted."""
 
 _DEPENDENCIES = (
     ("mail.server", "mail.sender", "A mail server needs a sender address."),
@@ -79,7 +79,7 @@ _DEPENDENCIES = (
     ("backups.place", "backups.public_keys", "Backups need a key. Create one first."),
     ("voice.turn", "voice.turn_secret", "Relays need their secret."),
 )
-"""A setting, another one that it needs, and the sentence if that one is missing."""
+"""A setting, the setting that it requires, and the error if that one is missing."""
 
 MIN_SCALE = 0.5
 """Minimum factor for rate limits. With less, operators could lock themselves out of the console."""
@@ -112,9 +112,9 @@ def get_locked_settings(config: Config) -> set[str]:
 
 
 def apply_stored(config: Config, stored: Mapping[str, Any]) -> tuple[Config, dict[str, str]]:
-    """Return the settings with the values of the console, and the reason for each unusable one.
+    """Apply the console's values. Return the configuration, and an error for each invalid one.
 
-    Unusable values are left out, and so are those that the file or the environment sets.
+    Invalid values are skipped, and so are those that the file or the environment sets.
     """
     values: dict[str, Any] = {}
     errors: dict[str, str] = {}
@@ -134,7 +134,7 @@ def apply_stored(config: Config, stored: Mapping[str, Any]) -> tuple[Config, dic
 
 
 def find_redirected_secrets(before: Config, after: Config, named: Collection[str]) -> list[str]:
-    """Return the secrets that a change would send to another place. `named` are typed again."""
+    """Return the secrets that a change would send to a new server, except those in `named`."""
     return [
         secret
         for secret, targets in WRITE_ONLY_SETTINGS.items()
@@ -145,7 +145,7 @@ def find_redirected_secrets(before: Config, after: Config, named: Collection[str
 
 
 def _validate(name: str, value: Any) -> Any:
-    """Return a value as the type of its setting. Raises ValueError with a sentence."""
+    """Convert a value to its setting's type. Raises ValueError with a user-facing message."""
     kind = get_setting_field(name).type
     items = cast(list[Any], value) if isinstance(value, list) else [value]
     if len(items) > MAX_ITEMS or any(len(str(item)) > MAX_VALUE_LENGTH for item in items):

@@ -1,6 +1,6 @@
-"""The types of values in the settings file.
+"""Validated types for setting values.
 
-Their descriptions end sentences such as "listen must be …".
+Each description completes an error message such as "listen must be …".
 """
 
 import ipaddress
@@ -270,7 +270,7 @@ class Ip(str):
     __slots__ = ()
 
     def __new__(cls, text: str) -> Self:
-        """Return `text` in its usual form. Raises ValueError."""
+        """Normalize `text`. Raises ValueError."""
         return super().__new__(cls, str(ipaddress.ip_address(text)))
 
 
@@ -397,7 +397,7 @@ class Host(str):
     __slots__ = ()
 
     def __new__(cls, text: str) -> Self:
-        """Return `text` in its usual form. Raises ValueError."""
+        """Normalize `text`. Raises ValueError."""
         return super().__new__(cls, normalize_host(text))
 
 
@@ -407,7 +407,7 @@ class PrivateHost(Host):
     __slots__ = ()
 
     def __new__(cls, text: str) -> Self:
-        """Return `text` in its usual form. Raises ValueError."""
+        """Normalize `text`. Raises ValueError."""
         if not is_private(host := super().__new__(cls, text)):
             raise ValueError("not private")
         return host

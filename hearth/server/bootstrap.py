@@ -1,4 +1,4 @@
-"""Opens the data directory: its lock, its stores, and the runtime that is built on them."""
+"""Locks the data directory, opens the stores, and builds the runtime on top of them."""
 
 import asyncio
 import os
@@ -52,10 +52,9 @@ async def open_runtime(
     bus: CommitBus | None = None,
     agent: "NodeAgent | None" = None,
 ) -> AsyncGenerator[Runtime]:
-    """Return the runtime of a data directory, which belongs to this process during the block.
+    """Open the runtime, with exclusive use of the data directory until the block ends.
 
-    `metrics` counts the commits of the message log. Tests can bring a clock of their own. A node of
-    a cluster is `agent`, which has locked the directory.
+    `metrics` counts the message log's commits. In a cluster, `agent` already holds the lock.
 
     Raises AlreadyRunning, Unusable, StorageFull, OSError.
     """

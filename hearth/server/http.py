@@ -32,18 +32,18 @@ logger = logging.getLogger(__name__)
 T = TypeVar("T")
 
 MAX_REQUEST_LINE_BYTES = 16 << 10
-"""Maximum length of a request's first line. A search can have 1024 characters of 12 bytes."""
+"""A search query can have 1024 characters of up to 12 bytes each when percent-encoded."""
 
 
 class ServerHooks(Struct, frozen=True):
-    """Facts about the whole server, which every worker can tell."""
+    """Server-wide callbacks that the HTTP app needs in every process."""
 
     count_request: Callable[[Principal], None]
-    """Counts the request of a user against the limit over all operations."""
+    """Counts a request against the caller's global rate limit."""
     unready_reason: Callable[[], Awaitable[str | None]]
-    """Returns why the server should get no requests now."""
+    """Returns why the readiness check fails, or None."""
     render_metrics: Callable[[], Awaitable[str]]
-    """Returns the metrics."""
+    """Returns the metrics of all processes."""
 
 
 def create_http_server(
@@ -54,7 +54,7 @@ def create_http_server(
     hooks: ServerHooks,
     worker: Worker | None,
 ) -> tuple[HttpApp, HttpServer]:
-    """Return the HTTP API, and the server that gives it requests."""
+    """Create the HTTP app, and the server that feeds it requests."""
     http = config.http
     proxies = TrustedProxies(http.trusted_proxies)
     requests = None if worker is None else worker.requests
@@ -74,7 +74,7 @@ def create_http_server(
         report=hooks.render_metrics,
         unready=hooks.unready_reason,
         metrics_token=config.metrics.token,
-        # Reading the web client would delay each takeover in a cluster.
+        # Loading the web client in a cluster's leader would slow down failover.
         has_clients=config.cluster.address is None or not runtime.is_leader,
     )
     rest.trust = create_trust_page(config)
@@ -92,7 +92,7 @@ def create_http_server(
 
 
 def load_certificate(config: Config, tasks: BackgroundTasks) -> ServerCertificate | None:
-    """Return the certificate of the settings, which `tasks` keep current. Raises BadCertificate."""
+    """Load the configured certificate and keep it current. Raises BadCertificate."""
     if config.tls.certificate is None or config.tls.key is None:
         return None
     challenges = ChallengeResponder(config.server.data) if config.tls.names else None
@@ -114,8 +114,8 @@ async def create_listeners(
     *,
     accept: bool = True,
 ) -> list[Listener]:
-    """Accept connections, with TLS if there is a certificate. Without `accept`, they only wait."""
-    # The launcher of several workers keeps their sockets open, as systemd does.
+    """Create the listeners. Without `accept`, connections wait in the backlog."""
+    # Like systemd, the supervisor keeps the sockets open across restarts.
     passed = inherited_sockets() if worker is None else worker.sockets
     opened = bind_sockets(config.http.listen, passed) if worker is None else worker.sockets
     listeners = [Listener(http, sock, tls, owns_socket=sock not in passed) for sock in opened]
@@ -128,7 +128,7 @@ async def create_listeners(
 
 
 def raise_open_file_limit() -> None:
-    """Raise the limit of open sockets to what the system allows. Shells often set it to 1,024."""
+    """Raise the soft limit on open files, often only 1,024, to the hard limit."""
     _, hard_limit = resource.getrlimit(resource.RLIMIT_NOFILE)
     try:
         resource.setrlimit(resource.RLIMIT_NOFILE, (hard_limit, hard_limit))
@@ -137,7 +137,7 @@ def raise_open_file_limit() -> None:
 
 
 def make_async(value: Callable[[], T]) -> Callable[[], Awaitable[T]]:
-    """Return a coroutine function for a function that need not wait."""
+    """Wrap a synchronous function in a coroutine function."""
 
     async def result() -> T:
         return value()

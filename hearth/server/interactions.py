@@ -1,4 +1,4 @@
-"""Lets the runtime send interactions by HTTP, if the operator switched that on."""
+"""Sets up the delivery of interactions to HTTP endpoints, if it is enabled."""
 
 from contextlib import AsyncExitStack
 
@@ -9,7 +9,7 @@ from hearth.runtime.runtime import Runtime
 
 
 def configure_interactions(config: Config, runtime: Runtime, stack: AsyncExitStack) -> None:
-    """Give the runtime its client for the endpoints of applications. `stack` closes the client."""
+    """Install the HTTP client for interaction endpoints. `stack` closes it."""
     if config.interactions.by_http:
         client = EndpointClient(
             OutboundPolicy(config.outside.allowed_hosts, proxy=config.outside.proxy)

@@ -1,4 +1,4 @@
-"""The background jobs of a server: each runs at its own pace until the server stops."""
+"""Starts the server's background jobs."""
 
 import asyncio
 import logging
@@ -55,14 +55,14 @@ GC_INTERVAL_S, YOUNG_GC_INTERVAL_S = 5.0, 0.25
 """Intervals of the two kinds of garbage collection in `util/memory.py`."""
 
 STARTUP_DELAY_S = 60.0
-"""Delay of clean-up jobs after the start, while returning clients need the machine."""
+"""Cleanup jobs wait this long after startup, while clients reconnect."""
 
 
 def start_consumers(runtime: Runtime) -> list[asyncio.Task[None]]:
-    """Start the consumers of the message log's journal, and the jobs that must end with them.
+    """Start the journal consumers, and the jobs that must stop with them.
 
-    They read the log or send events. So a stopping server cancels them before it closes the log
-    and saves the sessions.
+    They read the log or publish events, so shutdown cancels them before it closes the log and saves
+    the sessions.
     """
     start = runtime.tasks.start
     consumers = unread, attachments, search, crossposts, service
@@ -105,7 +105,7 @@ def start_jobs(
 
 
 def start_file_transfer(config: Config, runtime: Runtime) -> None:
-    """Finish the move of files in the background, if there is one."""
+    """Resume an active file transfer in the background."""
     transfer = get_active_transfer(config.server.data)
     if transfer is not None and (previous := transfer.other(config.storage.files)) is not None:
         from hearth.server.storage.file_transfer import finish_file_transfer
@@ -114,7 +114,7 @@ def start_file_transfer(config: Config, runtime: Runtime) -> None:
 
 
 async def run_periodically(seconds: float, work: Callable[[], object]) -> None:
-    """Call `work` again and again, with this pause before each call. Log its errors."""
+    """Call `work` repeatedly, sleeping before each call. Errors are logged."""
     while True:
         await asyncio.sleep(seconds)
         try:
@@ -126,9 +126,9 @@ async def run_periodically(seconds: float, work: Callable[[], object]) -> None:
 def start_sweeps(
     runtime: Runtime, gateway: Gateway, http: HttpServer, evict: Callable[[], object]
 ) -> None:
-    """Close connections that are slow or gone, and keep the memory of this process small.
+    """Start the jobs that close slow or dead connections and release memory.
 
-    `evict` forgets aggregates that nobody uses.
+    `evict` unloads idle aggregates.
     """
     trim = load_malloc_trim()
 
@@ -161,7 +161,7 @@ async def _remove_temporary_members(runtime: Runtime) -> None:
 
 
 async def _finish_deletions(runtime: Runtime) -> None:
-    """Finish open deletions of accounts. While storage is full or away, keep trying."""
+    """Resume unfinished account deletions, retrying while storage is full or unavailable."""
     while True:
         try:
             return await finish_deletions(runtime)

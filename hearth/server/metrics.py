@@ -1,4 +1,4 @@
-"""The values that /metrics reads from the parts of a running server."""
+"""Registers the gauges and counters behind /metrics."""
 
 import logging
 import time
@@ -21,7 +21,7 @@ from hearth.util.metrics import ErrorCounter, Metrics, resident_bytes
 def register_worker_metrics(
     metrics: Metrics, runtime: Runtime, gateway: Gateway, server: HttpServer, worker: Worker | None
 ) -> None:
-    """Show the sessions, connections and memory of this process."""
+    """Register this process's session, connection and memory metrics."""
     errors, lag = ErrorCounter(), LoopLagMonitor()
     logging.getLogger().addHandler(errors)
 
@@ -54,7 +54,7 @@ def register_worker_metrics(
 
 
 def register_store_metrics(metrics: Metrics, runtime: Runtime, rest: HttpApp) -> None:
-    """Show the state of the stores, which one process writes."""
+    """Register the storage metrics, which only the leader has."""
     log = runtime.log
     metadata = runtime.metadata
     assert isinstance(log, LmdbLog)
@@ -78,7 +78,7 @@ def register_store_metrics(metrics: Metrics, runtime: Runtime, rest: HttpApp) ->
 
 
 def register_voice_metrics(metrics: Metrics, voice: VoiceGateway) -> None:
-    """Show the state of voice, by the process that carries it. `main` is the server itself."""
+    """Register the voice metrics, labeled by process. `main` is the server process."""
     metrics.register("hearth_voice_sessions", "gauge", "Users and bots connected to voice.",
                  lambda: len(voice.participants))  # fmt: skip
 

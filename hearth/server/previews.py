@@ -1,4 +1,4 @@
-"""Gives the runtime its link previews, unless the operator turned them off."""
+"""Sets up link previews, unless they are disabled."""
 
 from hearth.actions.messages.previews.fetch import PreviewFetcher
 from hearth.actions.messages.previews.unfurl import LinkUnfurler
@@ -10,7 +10,7 @@ from hearth.server.operator.stored_settings import LiveSettings
 
 
 def start_previews(live: LiveSettings, runtime: Runtime) -> None:
-    """Open the previews, and follow their settings."""
+    """Apply the preview settings, now and whenever they change."""
 
     def on_change(before: Config, after: Config) -> None:
         if before.previews != after.previews:
@@ -21,7 +21,7 @@ def start_previews(live: LiveSettings, runtime: Runtime) -> None:
 
 
 def configure_previews(config: Config, runtime: Runtime) -> None:
-    """Let messages get previews of their links, and webhooks the images that they name."""
+    """Enable or disable link previews and webhook image downloads."""
     if config.previews.enabled:
         previews = LinkUnfurler(runtime, create_page_reader(config, runtime))
         runtime.messages.preview_links, runtime.webhooks.download = (

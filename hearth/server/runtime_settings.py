@@ -1,4 +1,4 @@
-"""Derives the settings that operations need from those of the server."""
+"""Derives the runtime's settings from the configuration."""
 
 from hearth.config import Config
 from hearth.core.messages.files.attachments import MediaLimits
@@ -31,7 +31,7 @@ def build_runtime_settings(config: Config, key: bytes) -> RuntimeSettings:
 
 
 def _origin(config: Config) -> str:
-    """Return the URL of this server, as far as the settings tell it."""
+    """Return the server's origin, as far as the configuration determines it."""
     http = config.http
     first = next((each for each in http.listen if each.rpartition(":")[2].isdecimal()), "")
     scheme = "http" if config.tls.certificate is None else "https"

@@ -11,21 +11,22 @@ from hearth.server.upgrades import restart
 from hearth.server.workers.supervisor import LEADER_SLOT, Worker
 
 SIGTERM_GRACE_S = 2.0
-"""Time after SIGTERM in which a worker learns that the whole server stops. Otherwise it ends alone,
-and others take over its sessions.
+"""How long a worker waits after SIGTERM to learn whether the whole server is stopping.
+
+If not, it exits alone, and other workers take over its sessions.
 """
 
 DRAIN_TIMEOUT_S = 8.0
-"""Time for running requests to finish when the server stops, or once nobody accepts connections."""
+"""Time for requests in flight at a full shutdown, or once no process accepts connections."""
 
 WORKER_DRAIN_TIMEOUT_S = 30.0
-"""Time for running requests to finish when a worker ends alone."""
+"""Time for requests in flight when only this worker exits."""
 
 IDLE_TIMEOUT_S = 5.0
-"""A worker that ends alone closes connections that were unused for this time."""
+"""A retiring worker closes connections that have been idle for this long."""
 
 LATE_IDLE_TIMEOUT_S = 3.0
-"""The same for connections that came last. New ones may have to wait for another worker."""
+"""Idle timeout after the listeners close. It is shorter, since new clients may be waiting."""
 
 FIRST_REQUEST_TIMEOUT_S = 0.5
 """Time for new connections to send their first request when the server stops."""
@@ -34,9 +35,9 @@ FIRST_REQUEST_TIMEOUT_S = 0.5
 class StopSignal(asyncio.Event):
     """Set when this process must stop.
 
-    The launcher sends SIGINT to all workers when the whole server stops, as a terminal does. After
-    SIGHUP, this worker ends alone. SIGTERM can mean both, because some systems send it to all
-    processes. The workers of a cluster end `worker_only`: those of other nodes continue.
+    SIGINT, from the supervisor or a terminal, stops the whole server. SIGHUP stops only this
+    worker. SIGTERM is ambiguous, because some init systems send it to every process. Cluster
+    workers pass `worker_only`, because other nodes keep serving.
     """
 
     def __init__(self, worker: Worker | None, *, worker_only: bool = False) -> None:
@@ -65,7 +66,7 @@ class StopSignal(asyncio.Event):
         return not self.server_stopping.is_set()
 
     def reopen(self) -> None:
-        """Stop the server so that it can open again, unless a signal ends the process."""
+        """Stop the server in order to reopen it in this process. A stop signal overrides this."""
         if not self.is_set():
             self._stop()
             self.should_reopen = True
@@ -81,7 +82,7 @@ class StopSignal(asyncio.Event):
         self.set()
 
     def _on_sighup(self) -> None:
-        # The owner must end before its successor can start.
+        # The leader has no replacement yet: it must exit first.
         self.is_replaced = self._slot != LEADER_SLOT
         self.set()
 
@@ -92,11 +93,11 @@ class StopSignal(asyncio.Event):
 async def drain_requests(
     http: HttpServer, rest: HttpApp, listeners: Sequence[Listener], stop: StopSignal
 ) -> None:
-    """Answer all requests that clients have sent, and accept no more connections.
+    """Finish the requests in flight, and stop accepting connections.
 
-    Each response tells its client to connect again. If only this worker ends, it takes the time to
-    wait for the next request of each connection. HTTP/1.1 has no other way to end a connection
-    without the risk that the client is just sending a request.
+    Each response tells its client to reconnect. If only this worker exits, it waits for one more
+    request on each connection. That is the only way to close an HTTP/1.1 connection without racing
+    a request.
     """
     rest.draining = True
     if not stop.is_replaced:
@@ -123,7 +124,7 @@ async def _wait_for_first_requests(http: HttpServer, listeners: Sequence[Listene
     """
     for listener in listeners:
         await listener.finish_handshakes(FIRST_REQUEST_TIMEOUT_S)
-    # The event loop reports the last connection one step later, and its request after another one.
+    # The last connection and its request each take one more loop iteration to show up.
     quiet_polls = 0
     for _ in range(int(FIRST_REQUEST_TIMEOUT_S / 0.02)):
         await asyncio.sleep(0.02)

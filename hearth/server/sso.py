@@ -1,4 +1,4 @@
-"""Makes the providers of single sign-on from the settings."""
+"""Creates the configured single sign-on providers."""
 
 from typing import TYPE_CHECKING
 

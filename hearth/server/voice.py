@@ -1,4 +1,4 @@
-"""The set-up of the voice gateway and of the media server behind it."""
+"""Sets up the voice gateway and the media server behind it."""
 
 import asyncio
 import logging
@@ -65,7 +65,7 @@ def start_voice(
 
 
 def start_voice_placement(config: Config, runtime: Runtime, name: str) -> None:
-    """Place the rooms of a cluster, as its owner on the node `name`."""
+    """Start assigning voice rooms to nodes. `name` is the leader's node."""
     placement = RoomPlacer(runtime, name)
     runtime.voice.check, runtime.voice.health = placement.probe_routes, placement.health
     _enable_connection_tests(config, runtime)
@@ -141,7 +141,7 @@ def get_media_ip(config: Config, addresses: Sequence[SocketAddress]) -> str:
 
 
 def _udp_address(config: Config, addresses: Sequence[SocketAddress]) -> SocketAddress | None:
-    """Return where media arrives by UDP: the setting, or else the first TCP address."""
+    """Return the media UDP address: `voice.udp`, or else the first TCP address."""
     if config.voice.udp is not None:
         host, _, port = config.voice.udp.rpartition(":")
         return host.removeprefix("[").removesuffix("]"), int(port)
@@ -151,9 +151,8 @@ def _udp_address(config: Config, addresses: Sequence[SocketAddress]) -> SocketAd
 def _media_settings(
     config: Config, address: SocketAddress, addresses: Sequence[SocketAddress]
 ) -> MediaSettings:
-    """Return what the media server must know."""
     is_wildcard = address[0] in ("", "0.0.0.0", "::")  # noqa: S104
-    # Plain text can be sent to another process; no encoder knows the class `Ip`.
+    # These are sent to a child process, and the encoder does not support `Ip`.
     named = tuple(map(str, config.voice.addresses))
     hosts = named or ((local_ipv4(), LOOPBACK) if is_wildcard else (address[0],))
     return MediaSettings(

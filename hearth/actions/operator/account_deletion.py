@@ -39,7 +39,7 @@ from hearth.runtime.scopes import HumanScope, OperatorScope, SystemUserScope
 
 
 class SuspensionForm(Struct):
-    """The new state of an account: SUSPENDED or ACTIVE. With `keep_one`, an operator stays."""
+    """The new account state: SUSPENDED or ACTIVE. `keep_one` protects the last operator."""
 
     disabled: int
     keep_one: bool = False
@@ -51,33 +51,33 @@ class UserDeleteForm(UserSelector):
     purge: bool = False
 
 
-# Operations of people
+# Self-service
 
 
 @operation("POST", "/users/@me/disable", commits=True)
 async def disable_my_account(scope: HumanScope, body: PasswordForm) -> None:
-    """Disable the caller's account and end its sessions. `undelete` at a log-in enables it."""
+    """Disable the caller's account and end its sessions. Log in with `undelete` to revert."""
     await reauthenticate(scope, body.password)
     await _set_account_state(scope.runtime, scope.aggregate, scope.caller.user_id, DISABLED)
 
 
 @operation("POST", "/users/@me/delete", commits=True)
 async def delete_my_account(scope: HumanScope, body: PasswordForm) -> None:
-    """Delete the caller's account and bots. Their messages stay, without a name.
+    """Delete the caller's account and bots. Their messages remain, anonymized.
 
-    Refused while the caller owns guilds: transfer or delete them first. The server's last active
-    operator must make another person an operator first.
+    The caller must first transfer or delete any guilds that they own. The server's last active
+    operator must first appoint another operator.
     """
     await reauthenticate(scope, body.password)
     await _delete_account(scope.runtime, scope.aggregate, scope.caller.user_id, keep_one=True)
 
 
-# Operations of the operator
+# Operator actions
 
 
 @operation(name="suspend_user")
 async def suspend_user(scope: OperatorScope, body: UserSelector) -> None:
-    """Suspend a person or bot: end their sessions and refuse log-ins."""
+    """Suspend a user or bot: end their sessions and block logins."""
     await _request_suspension(
         scope, body, SuspensionForm(SUSPENDED, keep_one=bool(get_operator_id(scope)))
     )
@@ -85,7 +85,7 @@ async def suspend_user(scope: OperatorScope, body: UserSelector) -> None:
 
 @operation(name="restore_user")
 async def restore_user(scope: OperatorScope, body: UserSelector) -> None:
-    """Enable the account of a person or bot again."""
+    """Re-enable a user or bot account."""
     await _request_suspension(scope, body, SuspensionForm(ACTIVE))
 
 
@@ -108,9 +108,9 @@ async def set_disabled(scope: SystemUserScope, body: SuspensionForm) -> None:
 
 @operation(name="delete_user")
 async def delete_user(scope: OperatorScope, body: UserDeleteForm) -> None:
-    """Delete the account of a person or bot, and with `purge` their messages.
+    """Delete a user or bot account. With `purge`, also delete its messages.
 
-    The messages of a deleted account can be deleted later.
+    An account that is already deleted can still be purged.
     """
     runtime = scope.runtime
     user = await find_user(runtime, body.user)
@@ -135,7 +135,7 @@ async def erase_user(scope: SystemUserScope) -> None:
     )
 
 
-# Steps of a deletion
+# Deletion steps
 
 
 async def _get_account(runtime: Runtime, user_id: int) -> Account:
@@ -153,7 +153,7 @@ async def _set_account_state(
     links = [] if state == ACTIVE else await links_created_by(runtime, user_id)
     await runtime.commit(aggregate, [], [*tokens, *links], [], extra_rows)
     if SUSPENDED in (account.disabled, state):
-        # The bots' tokens stay stored, so that enabling the owner needs no new ones.
+        # Bot tokens stay stored, so they work again when the owner is re-enabled.
         for application in await runtime.metadata.owned_applications(user_id):
             paused = await runtime.metadata.user_tokens(application.bot_id)
             if state == SUSPENDED:
@@ -184,9 +184,9 @@ async def _delete_account(
     keep_one: bool = False,
     by_operator: bool = False,
 ) -> None:
-    """Delete an account in three steps: its access, its memberships, its data.
+    """Delete an account in three steps: credentials, memberships, data.
 
-    After a crash, the next start continues. With `keep_one`, the last operator is refused.
+    After a crash, the next start resumes the deletion. `keep_one` protects the last operator.
     """
     await runtime.load_users([user_id])
     if runtime.user(user_id).is_deleted:
@@ -206,14 +206,14 @@ async def _delete_account(
         await runtime.commit(
             aggregate, [], [*revoked, *tokens], [], [*marked, *revocation_rows(runtime, tokens)]
         )
-    for each in bots:  # Under the bot's lock, so that no running change brings its data back.
+    for each in bots:  # Under the bot's lock, so that a concurrent write cannot revive its data.
         await dispatch(runtime, OPERATIONS["forget_user"], SYSTEM, {"user_id": each})
     await _remove_memberships(runtime, user_id)
     await _anonymize(runtime, aggregate, user_id)
 
 
 async def finish_deletions(runtime: Runtime) -> None:
-    """Continue deletions and purges that a crash, a restore or an earlier version has left open."""
+    """Resume deletions and purges left unfinished by a crash, a restore or an earlier version."""
     metadata = runtime.metadata
     for user_id in await metadata.pending_deletions():  # Bots come before their owners.
         with suppress(ApiError):
@@ -257,9 +257,9 @@ async def _remove_memberships(runtime: Runtime, user_id: int) -> None:
 
 
 async def _anonymize(runtime: Runtime, aggregate: Aggregate, user_id: int) -> None:
-    """Delete a user's data, and keep a user without a name in its place.
+    """Delete a user's data, and leave an anonymous placeholder.
 
-    Friends are notified. DMs stay in the list of the other person, so the membership is kept.
+    Friends are notified. DM memberships remain, so that the other recipient keeps the conversation.
     """
     await delete_user_export(runtime, user_id)
     await dispatch(runtime, OPERATIONS["withdraw_claimed"], SYSTEM, {"user_id": user_id})
@@ -272,7 +272,7 @@ async def _anonymize(runtime: Runtime, aggregate: Aggregate, user_id: int) -> No
     ]
     retained += await runtime.metadata.recipient_rows(
         user_id
-    )  # The deletion of the user removes them.
+    )  # Deleting the user cascades to these.
     application = await runtime.metadata.bot_application(user_id) if before.bot else None
     deleted: list[Entity] = [before] if application is None else [before, application]
     dms = await runtime.metadata.open_dms_with(user_id)

@@ -1,4 +1,4 @@
-"""Recovery by the operator: removes ways to log in that are lost or in the wrong hands."""
+"""Account recovery: the operator removes lost or compromised login methods."""
 
 from msgspec import Struct
 
@@ -25,26 +25,26 @@ from hearth.runtime.scopes import OperatorScope, SystemUserScope
 
 
 class LoginRemovalForm(Struct):
-    """The things to remove from an account."""
+    """The login methods to remove from an account."""
 
     passkeys: bool = False
     identities: bool = False
     second_factor: bool = False
     password: bool = False
-    """The password, and the e-mail address with which somebody could set another."""
+    """Also removes the email address, which could be used to reset the password."""
 
 
 class AccountRecoveryForm(UserSelector):
-    """A person, and the things to remove from their account."""
+    """A user, and the login methods to remove."""
 
     remove: LoginRemovalForm
 
 
 @operation(name="recover_user")
 async def recover_user(scope: OperatorScope, body: AccountRecoveryForm) -> CreatedLink:
-    """Remove a person's ways to log in or their second factor, and end their sessions.
+    """Remove a user's login methods or second factor, and end their sessions.
 
-    Return a link that sets a new password, so that the person keeps a way to log in.
+    Return a password reset link, so that the user can still log in.
     """
     runtime = scope.runtime
     user = await find_user(runtime, body.user)
@@ -64,9 +64,7 @@ async def recover_user(scope: OperatorScope, body: AccountRecoveryForm) -> Creat
 
 @operation(name="remove_ways_in", commits=True)
 async def remove_ways_in(scope: SystemUserScope, body: LoginRemovalForm) -> None:
-    """Remove things from an account and end its sessions, under the lock of the user's
-    aggregate.
-    """
+    """Remove login methods and end all sessions, under the user's aggregate lock."""
     runtime, user_id = scope.runtime, int(scope.params["user_id"])
     metadata = runtime.metadata
     tokens = await metadata.user_tokens(user_id)

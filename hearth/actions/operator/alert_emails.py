@@ -1,4 +1,4 @@
-"""Emails about alerts: one for a new alert, then one each week while the alert lasts."""
+"""Alert emails: one when an alert is raised, then a weekly reminder until it clears."""
 
 from msgspec.structs import replace
 
@@ -14,19 +14,19 @@ from hearth.runtime.languages import texts_for
 from hearth.runtime.runtime import Runtime
 
 MIN_EMAIL_INTERVAL_MS = 86_400_000
-"""Minimum time between two emails about a problem that comes and goes."""
+"""Minimum interval between emails about a flapping alert."""
 
 REMINDER_INTERVAL_MS = 7 * MIN_EMAIL_INTERVAL_MS
-"""Time between two emails about a problem that lasts."""
+"""Interval between reminders of an active alert."""
 
 DELIVERY_TIMEOUT_HOURS = 72
-"""Hours for which Hearth tries to deliver an email about alerts."""
+"""How long to retry the delivery of an alert email."""
 
 
 async def email_alerts(runtime: Runtime) -> None:
-    """Send one email with the alerts that are due to each operator with a confirmed address.
+    """Email all due alerts, in one message, to each operator with a verified address.
 
-    An alert stays due until somebody gets it.
+    An alert stays due until at least one operator gets it.
     """
     alerts, now_ms = runtime.alerts, runtime.wall_ms()
     due = [alert for alert in alerts.active() if _is_due(alert, now_ms)]
@@ -67,7 +67,7 @@ async def _build_email(
 
 
 async def _send(runtime: Runtime, user_id: int, email: OutgoingEmail) -> bool:
-    """Queue a letter, or send it at once if the disk is full. Return whether that worked."""
+    """Queue an email, or send it directly if the disk is full. Return whether that worked."""
     try:
         await enqueue_email(runtime, user_id, email, hours=DELIVERY_TIMEOUT_HOURS)
     except ApiError:

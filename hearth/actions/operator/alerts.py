@@ -1,4 +1,4 @@
-"""Alerts: problems of the server that its operators must know of, each with a remedy."""
+"""Alerts: server problems that need an operator's attention, each with a remedy."""
 
 import logging
 from contextlib import suppress
@@ -29,7 +29,7 @@ class AlertSelector(Struct):
 
 
 class AlertForm(AlertSelector):
-    """The new state of an alert. No problem clears it."""
+    """The new state of an alert. A `problem` of None clears it."""
 
     problem: AlertText | None
 
@@ -41,20 +41,20 @@ class AlertDeleteResult(Struct):
 
 
 class AlertList(Struct):
-    """The alerts that are not cleared, the newest first."""
+    """The active alerts, newest first."""
 
     alerts: list[AlertObject]
 
 
 async def raise_alert(runtime: Runtime, key: str, text: str, remedy: str) -> None:
-    """Tell the operators of a problem, until `clear_alert` is called with the same key.
+    """Alert the operators until `clear_alert` is called with the same key.
 
-    `key` names the problem, such as "certificate". `text` says what happened and `remedy` what to
-    do, in English sentences without secrets. Repeating a call changes nothing, but another text
-    shows the alert again: name a date, not the time that is left.
+    `key` identifies the problem, such as "certificate". `text` says what happened and `remedy` what
+    to do, in English and without secrets. The call is idempotent, but a changed text shows the
+    alert again, so give a date rather than the time remaining.
 
-    Every process may call this, and a full disk raises no error. If another process is the owner
-    and does not answer, only the log has the alert until the next call.
+    Any process may call this, even on a full disk. If the leader does not respond, the alert
+    appears only in the log until the next call.
     """
     problem = AlertText(
         truncate_line(text, MAX_ALERT_LENGTH), truncate_line(remedy, MAX_ALERT_LENGTH)
@@ -64,14 +64,14 @@ async def raise_alert(runtime: Runtime, key: str, text: str, remedy: str) -> Non
 
 
 async def clear_alert(runtime: Runtime, key: str) -> None:
-    """End the alert with this key, if there is one."""
+    """Clear the alert with this key, if any."""
     if key in runtime.alerts.logged:
         log_alert(runtime, key, None)
     await _send(runtime, AlertForm(key, None))
 
 
 def log_alert(runtime: Runtime, key: str, problem: AlertText | None) -> None:
-    """Write an alert or its end to the log, unless this process has done so."""
+    """Log that an alert was raised or cleared, once per process."""
     logged = runtime.alerts.logged
     if key in logged and logged[key] == problem:
         return
@@ -121,7 +121,7 @@ async def delete_alert(scope: OperatorScope, body: AlertSelector) -> AlertDelete
 
 
 async def flush_alerts(runtime: Runtime) -> None:
-    """Apply the changes that wait, show them, and store them. A later call repeats what fails."""
+    """Apply, publish and store pending alert changes. The next call retries any failure."""
     alerts = runtime.alerts
     async with alerts.lock:
         with suppress(ApiError, StorageFullError):
@@ -139,7 +139,7 @@ async def flush_alerts(runtime: Runtime) -> None:
 
 
 def _apply_pending(runtime: Runtime) -> bool:
-    """Apply the changes that wait; return whether an alert differs now."""
+    """Apply the pending changes, and return whether any alert changed."""
     alerts, changed = runtime.alerts, False
     while alerts.pending:
         key, problem = alerts.pending.popitem()

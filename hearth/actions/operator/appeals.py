@@ -40,7 +40,7 @@ async def list_appeals_as_operator(scope: OperatorScope, body: AppealListForm) -
 
 @operation(name="decide_appeal_as_operator")
 async def decide_appeal_as_operator(scope: OperatorScope, body: AdminAppealForm) -> AppealObject:
-    """Accept or deny an appeal, in the place of the guild's moderators."""
+    """Accept or deny an appeal on behalf of the guild's moderators."""
     appeal = await scope.runtime.metadata.get_appeal(body.appeal)
     if appeal is None:
         raise ApiError(UNKNOWN_CASE)

@@ -1,4 +1,4 @@
-"""The operations by which the operator makes backups."""
+"""Operations that create backups on demand."""
 
 from msgspec import Struct
 
@@ -18,9 +18,9 @@ class BackupCreateForm(Struct):
 
 
 class CreatedBackup(Struct):
-    """A finished backup: what it holds, and which damage it found (see `Manifest`).
+    """A finished backup, with the corruption that it found (see `BackupManifest`).
 
-    Writing stood still for `barrier_ms` milliseconds.
+    Writes were paused for `barrier_ms` milliseconds.
     """
 
     directory: str
@@ -34,7 +34,7 @@ class CreatedBackup(Struct):
 
 
 class BackupSendForm(Struct):
-    """Whether to restore the new backup for a test, and whether to take the place over."""
+    """Whether to test-restore the new backup, and whether to take over the destination."""
 
     test: bool = False
     take_over: bool = False

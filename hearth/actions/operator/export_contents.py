@@ -1,7 +1,7 @@
-"""The contents of a data export: everything that Hearth keeps of a person and that they wrote.
+"""Collects a user's data export: their account data and everything that they wrote.
 
-`README.txt` in the export describes its files. Data of other people is in it only as far as the
-person can see it.
+`README.txt` in the export describes its files. Other users' data is included only where the user
+can see it.
 """
 
 from array import array
@@ -85,7 +85,7 @@ Passwords, tokens and secrets are kept only as hashes or sealed, and are not her
 
 
 async def write_export(runtime: Runtime, user_id: int, path: Path) -> None:
-    """Write the zip file. Raises OSError, and leaves nothing then."""
+    """Write the zip file. Raises OSError, and leaves no partial file."""
     await runtime.load_users([user_id])
     async with ZipWriter(path, reserve_bytes=runtime.settings.reserve_bytes) as archive:
         await archive.write("README.txt", README.encode())
@@ -104,7 +104,7 @@ def _format_json(value: Any) -> bytes:
 
 
 async def _collect_account_data(runtime: Runtime, user_id: int) -> dict[str, Any]:
-    """Return what is kept of a person besides messages, by the name of its file."""
+    """Return all of a user's data except messages, keyed by file name."""
     metadata = runtime.metadata
     own = await metadata.user_state(user_id)
     await runtime.load_users(relationship.other_id for relationship in own.relationships)
@@ -293,9 +293,9 @@ async def _write_images(runtime: Runtime, archive: ZipWriter, user_id: int) -> N
 async def _write_messages(
     runtime: Runtime, archive: ZipWriter, user: User
 ) -> dict[int, "array[int]"]:
-    """Write a person's messages, channel by channel, the oldest first.
+    """Write a user's messages by channel, oldest first.
 
-    Return the channels that have some, each with the IDs of those with files.
+    Return the channels written to, each with the IDs of the messages that have attachments.
     """
     await archive.write(MESSAGES_FILE, b"")
     by_channel: dict[int, array[int]] = {}
@@ -319,12 +319,12 @@ async def _write_messages(
 def _filter_own_messages(
     runtime: Runtime, page: Sequence[bytes], user: User
 ) -> tuple[bytes, list[int], int | None]:
-    """Pick a person's messages out of a page.
+    """Select a user's messages from a page.
 
-    Return their lines, the IDs of those with files, and the ID behind which the next page begins.
+    Return their JSON lines, the IDs of those with attachments, and the cursor of the next page.
     """
     messages = [each for each in map(try_decode_message, reversed(page)) if each is not None]
-    # An alert of automod carries the caught person's name, but belongs to the moderators.
+    # An automod alert names the offender as its author, but belongs to the moderators.
     alert = MessageType.AUTO_MODERATION_ACTION
     own = [
         message for message in messages if message.author_id == user.id and message.type != alert
@@ -341,7 +341,7 @@ def _filter_own_messages(
 async def _write_attachments(
     runtime: Runtime, archive: ZipWriter, user_id: int, by_channel: Mapping[int, Iterable[int]]
 ) -> None:
-    """Write the files of these and scheduled messages, and name those that are gone."""
+    """Write the attachments of sent and scheduled messages, and list the missing ones."""
     missing: list[str] = []
     for channel_id, message_ids in by_channel.items():
         for message_id in message_ids:
@@ -358,7 +358,7 @@ async def _write_attachments(
 async def _write_files(
     runtime: Runtime, archive: ZipWriter, files: Iterable[Attachment]
 ) -> list[str]:
-    """Write files, a piece at a time; return the names of those that are gone."""
+    """Stream files into the archive, and return the names of the missing ones."""
     missing: list[str] = []
     for file in files:
         name = f"files/{file.id}/{download_name(file.filename, file.title)}"

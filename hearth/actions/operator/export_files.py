@@ -1,4 +1,4 @@
-"""The files of data exports. They are written to the disk, and go to the bucket if there is one."""
+"""Export files. They are written to disk, then uploaded to the bucket if there is one."""
 
 import asyncio
 from collections.abc import Callable
@@ -14,19 +14,19 @@ EXPORTS_DIR = "exports"
 
 
 def get_exports_dir(runtime: Runtime) -> Path:
-    """Return the folder of all exports. Refuse with 40006 if the server has no disk."""
+    """Return the exports directory. Fails with error 40006 without a data directory."""
     if runtime.settings.data is None:
         raise ApiError(FEATURE_DISABLED)
     return runtime.settings.data / EXPORTS_DIR
 
 
 def get_export_path(runtime: Runtime, id: int) -> Path:
-    """Return the place of an export on this disk."""
+    """Return the local path of an export."""
     return get_exports_dir(runtime) / f"{id}.zip"
 
 
 async def store_export(runtime: Runtime, id: int) -> bool:
-    """Bring a finished export to its place; return False if it is lost.
+    """Move a finished export to permanent storage. Return False if the file is lost.
 
     Raises `StorageUnavailableError`.
     """
@@ -51,10 +51,7 @@ async def remove_export(runtime: Runtime, id: int) -> None:
 
 
 async def sweep_exports(runtime: Runtime, is_unused: Callable[[int], bool]) -> None:
-    """Delete the files whose IDs are unused.
-
-    Raises `StorageUnavailableError` after those of the disk.
-    """
+    """Delete unused export files, local ones first. Raises `StorageUnavailableError`."""
 
     def sweep_disk() -> None:
         for path in get_exports_dir(runtime).glob("*"):

@@ -1,6 +1,6 @@
-"""Data exports: a person or the operator asks for a zip file with everything of that person.
+"""Data exports: a zip file with all of a user's data, for the user or the operator.
 
-`export_contents` says what is in it.
+`export_contents` defines what it contains.
 """
 
 import errno
@@ -40,7 +40,7 @@ from hearth.runtime.scopes import HumanScope, OperatorScope
 logger = logging.getLogger(__name__)
 
 EXPORT_INTERVAL_MS = 24 * 3_600_000
-"""Time between two exports of a person; `scale` of `[limits]` shortens it."""
+"""Minimum interval between a user's exports, divided by `limits.scale`."""
 
 
 class CreatedExport(Struct):
@@ -49,14 +49,14 @@ class CreatedExport(Struct):
     path: str
 
 
-# Operations of people
+# Self-service
 
 
 @operation("POST", "/users/@me/harvest", commits=True)
 async def create_harvest(scope: HumanScope) -> HarvestObject:
-    """Start an export of the caller's data, once a day; a failed one may be repeated at once."""
+    """Start an export of the caller's data. Limited to one a day, unless the last one failed."""
     runtime, user_id = scope.runtime, scope.caller.user_id
-    get_exports_dir(runtime)  # Refuses on a server without a disk.
+    get_exports_dir(runtime)  # Fails early without a data directory.
     now = runtime.wall_ms()
     last = await runtime.metadata.harvest(user_id)
     if last is not None and last.status != FAILED:
@@ -88,7 +88,7 @@ async def download_harvest(scope: HumanScope, harvest_id: int) -> FileDownload:
     return FileDownload(path=path, name=f"data-{harvest_id}.zip", export_id=harvest_id)
 
 
-# Operations of the operator
+# Operator actions
 
 
 @operation(name="export_user")
@@ -101,7 +101,7 @@ async def export_user(scope: OperatorScope, body: UserSelector) -> CreatedExport
     async with runtime.exports.lock:
         try:
             await write_export(runtime, user.id, path)
-        except StorageFullError as error:  # The storage of files is away.
+        except StorageFullError as error:  # File storage is unavailable.
             raise error.to_api_error() from error
         except OSError as error:
             logger.warning("export failed user=%d reason=%s", user.id, error.strerror)
@@ -112,7 +112,7 @@ async def export_user(scope: OperatorScope, body: UserSelector) -> CreatedExport
     return CreatedExport(str(path))
 
 
-# Files of exports
+# Export files
 
 
 async def delete_user_export(runtime: Runtime, user_id: int) -> None:
@@ -123,7 +123,7 @@ async def delete_user_export(runtime: Runtime, user_id: int) -> None:
 
 
 async def resume_exports(runtime: Runtime) -> None:
-    """Remove unfinished and unknown files, then make the exports that a restart interrupted."""
+    """Remove partial and orphaned files, then rerun the exports that a restart interrupted."""
     if runtime.settings.data is None:
         return
     await _prune(runtime, grace_ms=0)

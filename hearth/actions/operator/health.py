@@ -1,4 +1,4 @@
-"""Facts about the running server, which `hearth doctor` judges."""
+"""Reports the state of the running server to `hearth doctor`."""
 
 from msgspec import Struct
 

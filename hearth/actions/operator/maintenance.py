@@ -1,4 +1,4 @@
-"""The state and the figures of the running server, and long work that runs in the background."""
+"""Server status, statistics and background maintenance tasks for the console."""
 
 import logging
 from collections import Counter
@@ -74,10 +74,10 @@ _STEP_SUMMARIES: dict[RecoveryStep, str] = {
 }
 
 _CANCELABLE_STEPS = "find", "test_key", "prepare"
-"""The steps that `discard` ends."""
+"""The steps that `discard` cancels."""
 
 MAX_FINDINGS = 100
-"""Maximum faults that the check of the data shows."""
+"""Maximum number of problems that a storage check reports."""
 
 MAX_ROOMS = 100
 """Maximum voice channels that are listed."""
@@ -105,7 +105,7 @@ class RoomSummary(Struct):
 
 
 class ServerOverview(Struct, kw_only=True):
-    """Everything that the pages about the server show."""
+    """The data behind the console's server pages."""
 
     version: str
     machine: MaintenanceState
@@ -116,13 +116,13 @@ class ServerOverview(Struct, kw_only=True):
 
 
 class StatisticsForm(Struct):
-    """The time that the graphs show."""
+    """The time span of the graphs."""
 
     span: StatisticsSpan = "hour"
 
 
 class StatisticsSeries(Struct, kw_only=True):
-    """The figures of now, and of `slots` periods of `step_s` from `first_s` on, without gaps."""
+    """The current sample, and `slots` consecutive periods of `step_s` from `first_s` on."""
 
     now: StatisticsSample | None
     first_s: int
@@ -139,12 +139,12 @@ class BackupKey(Struct):
 
 
 def summarize_task(body: TaskForm) -> str:
-    """Return the entry of the operator log for a task."""
+    """Return the operator log summary for a task."""
     return _TASK_SUMMARIES[body.name]
 
 
 def summarize_recovery(body: RecoveryForm) -> str:
-    """Return the entry of the operator log for a step. It has neither the key nor a password."""
+    """Return the operator log summary for a recovery step, without keys or passwords."""
     place = body.place.get("backups.place")
     at = f" at {place.rpartition('@')[2]}" if isinstance(place, str) else ""
     return _STEP_SUMMARIES[body.step].format(body.backup) + at
@@ -168,7 +168,7 @@ async def show_server(scope: OperatorScope) -> ServerOverview:
 
 @operation(name="show_figures")
 async def show_figures(scope: OperatorScope, body: StatisticsForm) -> StatisticsSeries:
-    """Return the figures of now, and those of an hour, a day or a month."""
+    """Return the current statistics, and their history for an hour, a day or a month."""
     step_s = STEP_SECONDS[body.span]
     now, past = await _require_maintenance(scope.runtime).statistics(step_s)
     first_s = oldest_period_start(step_s, scope.runtime.clock.wall())
@@ -193,7 +193,7 @@ async def compact_storage(scope: OperatorScope, body: CompactionForm) -> Compact
 
 @operation(name="start_task")
 async def start_task(scope: OperatorScope, body: TaskForm) -> MaintenanceTask:
-    """Start long work in the background, unless it runs already. `show_server` has its result."""
+    """Start a background task unless it is running. `show_server` reports the result."""
     runtime = scope.runtime
     _require_maintenance(runtime)
     await log_operator_action(scope, "start_task", summary=summarize_task(body))
@@ -229,7 +229,7 @@ async def start_recovery(scope: OperatorScope, body: RecoveryForm) -> Maintenanc
 async def _recover(
     runtime: Runtime, form: RecoveryForm, entry: OperatorLogEntry, task: MaintenanceTask
 ) -> list[TaskFinding]:
-    """Do a step, and mark its entry in the operator log if it fails."""
+    """Run a recovery step, and flag its operator log entry if it fails."""
 
     async def mark_failed() -> None:
         with suppress(ApiError):

@@ -1,7 +1,7 @@
-"""Operations by which the operator manages guilds, members, sessions and messages.
+"""Operator actions on guilds, members, sessions and messages.
 
-They run the operations of members, after recording it in the operator log. The guild's audit log
-has them without a name, because no member did it.
+Each one writes to the operator log, then calls the regular operation. The guild's audit log shows
+no user for it, because no member acted.
 """
 
 from collections.abc import Iterable, Mapping
@@ -56,7 +56,7 @@ PageLimit = Annotated[int, Meta(ge=1, le=1000)]
 
 
 class AffectedId(Struct):
-    """The ID of the changed thing, or the code of an invite."""
+    """The ID of the affected object, or an invite code."""
 
     id: str
 
@@ -68,7 +68,7 @@ class EndedSessionCount(Struct):
 
 
 class EndSessionsForm(UserSelector):
-    """The user whose sessions end: one, by its ID in the list, or all."""
+    """Ends one session of a user, by its listed ID, or all of them."""
 
     session: str | None = None
 
@@ -80,14 +80,14 @@ class SessionSelector(Struct):
 
 
 class GuildPageForm(GuildSelector):
-    """A part of a guild's list: up to `limit` users with IDs above `after`."""
+    """A page of up to `limit` users of a guild, with IDs above `after`."""
 
     after: AfterId = 0
     limit: PageLimit = 100
 
 
 class MemberPageForm(GuildPageForm):
-    """A part of a guild's members. With `query`, those whose name begins with it, on one page."""
+    """A page of members. `query` searches by name prefix, and returns a single page."""
 
     query: Annotated[str, Meta(max_length=100)] = ""
 
@@ -195,7 +195,7 @@ async def _call_as_operator(
     query: Struct | None = None,
     reason: str | None = None,
 ) -> Any:
-    """Return the result of a member's operation, run by the operator."""
+    """Call a regular operation with the operator's privileges, and return its result."""
     response = await dispatch(
         scope.runtime, OPERATIONS[name], OPERATOR, params, body, query, reason
     )
@@ -285,7 +285,7 @@ async def delete_guild_as_operator(scope: OperatorScope, body: GuildSelector) ->
 
 @operation(name="erase_deleted_as_operator")
 async def erase_deleted_as_operator(scope: OperatorScope, body: GuildSelector) -> AffectedId:
-    """Erase the deleted channels, roles and messages of a guild before their time."""
+    """Erase a guild's deleted channels, roles and messages before their retention ends."""
     guild_id = await find_guild_id(scope.runtime, body.guild)
     await log_operator_action(scope, "erase_deleted", guild_id)
     await dispatch(scope.runtime, OPERATIONS["erase_deletions"], SYSTEM, {"guild_id": guild_id})
@@ -371,7 +371,7 @@ async def _change_role(
 def _resolve_name(
     entities: Iterable[Role | Emoji | Sticker], field: str, text: str, unknown: ErrorSpec
 ) -> int:
-    """Return the ID of the only thing with this name or ID, or refuse."""
+    """Return the ID of the one entity with this name or ID. Raises `ApiError` otherwise."""
     found = [entity.id for entity in entities if text in (entity.name, str(entity.id))]
     if not found:
         raise ApiError(unknown)
@@ -478,7 +478,7 @@ async def show_message(scope: OperatorScope, body: MessageSelector) -> AdminMess
 
 @operation(name="delete_message_as_operator")
 async def delete_message_as_operator(scope: OperatorScope, body: MessageSelector) -> AffectedId:
-    """Delete a message of any channel, also a damaged one."""
+    """Delete a message in any channel, even a corrupt one."""
     await _is_dm(scope.runtime, body.channel)
     await log_operator_action(scope, "delete_message", body.channel)
     params = {"channel_id": body.channel, "message_id": body.message}

@@ -1,4 +1,4 @@
-"""The operator log, and the operator's access to messages, which it records first."""
+"""The operator log, and audited operator access to messages."""
 
 import re
 from collections.abc import Sequence
@@ -54,7 +54,7 @@ class AdminMessageList(Struct):
 
 
 class OperatorLogForm(Struct):
-    """A page of the operator log. `query` is a part of an entry, or a person's name."""
+    """A page of the operator log. `query` matches an entry's text or a username."""
 
     limit: Annotated[int, Meta(ge=1, le=1000)] = 50
     query: Annotated[str, Meta(max_length=100)] = ""
@@ -153,7 +153,7 @@ async def read_operator_log(scope: OperatorScope, body: OperatorLogForm) -> Oper
 async def format_log_entries(
     runtime: Runtime, entries: Sequence[OperatorLogEntry]
 ) -> list[OperatorLogItem]:
-    """Return entries with the names that their people have now."""
+    """Format entries for display, with current usernames."""
     ids = {int(found) for entry in entries for found in _USER_MENTION.findall(entry.summary)}
     ids |= {id for entry in entries for id in (entry.person_id, entry.target_id)}
     known = await runtime.metadata.users([each for each in ids if 0 < each <= MAX_ID])

@@ -1,4 +1,4 @@
-"""The accounts of operators, which can open the console and get the alerts of the server."""
+"""Appoints and removes operators: the users who can open the console and receive alerts."""
 
 from msgspec import Struct
 from msgspec.structs import replace
@@ -33,7 +33,7 @@ class OperatorList(Struct):
 
 
 class SetOperatorForm(Struct):
-    """Whether a person is an operator from now on. With `keep_one`, the last operator stays."""
+    """Whether a user is an operator. `keep_one` protects the last operator."""
 
     operator: bool
     keep_one: bool = False
@@ -41,7 +41,7 @@ class SetOperatorForm(Struct):
 
 @operation(name="list_operators")
 async def list_operators(scope: OperatorScope) -> OperatorList:
-    """List the people who can open the console and get the alerts of the server."""
+    """List the users who can open the console and receive alerts."""
     return OperatorList(
         [
             OperatorSummary(
@@ -54,13 +54,13 @@ async def list_operators(scope: OperatorScope) -> OperatorList:
 
 @operation(name="add_operator")
 async def add_operator(scope: OperatorScope, body: UserSelector) -> None:
-    """Let a person open the console and get the alerts of the server."""
+    """Give a user access to the console and to alerts."""
     await _request_change(scope, body, SetOperatorForm(operator=True))
 
 
 @operation(name="remove_operator")
 async def remove_operator(scope: OperatorScope, body: UserSelector) -> None:
-    """Take the console and the alerts of the server from a person."""
+    """Revoke a user's access to the console and to alerts."""
     await _request_change(
         scope, body, SetOperatorForm(operator=False, keep_one=bool(get_operator_id(scope)))
     )

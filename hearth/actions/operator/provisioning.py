@@ -1,4 +1,4 @@
-"""Operations of the operator: create people, bots, guilds and links, and explain permissions."""
+"""Operator actions that create users, bots, guilds and links, and explain permissions."""
 
 from collections.abc import AsyncGenerator
 from contextlib import asynccontextmanager
@@ -67,7 +67,7 @@ class CreatedUser(Struct):
 
 
 class CreatedLink(Struct):
-    """A link that works once, within a day."""
+    """A one-time link that is valid for a day."""
 
     link: str
 
@@ -115,13 +115,13 @@ class PermissionExplanation(Struct):
 
 
 class StorageCheckResult(Struct):
-    """The faults in the stored data; none if all is well."""
+    """The problems found in the stored data."""
 
     faults: list[str]
 
 
 class AdminUserForm(Struct):
-    """A new person. Without a password, they set one by a link before the first log-in."""
+    """A new user. Without a password, they set one through a link before logging in."""
 
     username: Username
     password: Password | None = None
@@ -173,9 +173,9 @@ def _is_id(text: str) -> bool:
 
 
 async def find_user(runtime: Runtime, text: str) -> User:
-    """Return the user with an ID or name, or refuse.
+    """Return the user with this ID or name. Raises `ApiError` if there is none.
 
-    The ID goes first, because anybody can take the digits of another account's ID as their name.
+    IDs take precedence, because anyone can choose another account's ID as their username.
     """
     found = await runtime.metadata.users([int(text)]) if _is_id(text) else []
     user = (
@@ -197,11 +197,10 @@ async def require_existing(runtime: Runtime, user_id: int) -> None:
 
 @asynccontextmanager
 async def lock_operators(runtime: Runtime, user_id: int, *, keep_one: bool) -> AsyncGenerator[None]:
-    """Hold the lock of the operators while an account changes.
+    """Lock the set of operators while an account changes.
 
-    Take the lock of its aggregate first.
-
-    With `keep_one`, refuse if the user is the only active operator.
+    Acquire the account's aggregate lock first. With `keep_one`, fail if the user is the only active
+    operator.
     """
     async with runtime.alerts.lock:
         if keep_one:
@@ -212,14 +211,14 @@ async def lock_operators(runtime: Runtime, user_id: int, *, keep_one: bool) -> A
 
 
 async def notify_password_reset(scope: OperatorScope, user: User) -> None:
-    """Tell a person by email that an operator creates a password link for them in the console."""
+    """Email a user that an operator has created a reset link for them in the console."""
     if operator_id := get_operator_id(scope):
         await scope.runtime.load_users([operator_id])
         await notify_operator_reset(scope.runtime, user, scope.runtime.user(operator_id).username)
 
 
 async def find_guild_id(runtime: Runtime, text: str) -> int:
-    """Return the ID of the guild with a name or ID, or refuse."""
+    """Return the ID of the guild with this name or ID. Raises `ApiError` if there is none."""
     metadata = runtime.metadata
     if _is_id(text):
         guild_id = int(text)
@@ -315,7 +314,7 @@ async def create_guild(scope: OperatorScope, body: AdminGuildForm) -> CreatedGui
 
 @operation(name="join_guild", commits=True)
 async def join_guild(scope: OperatorGuildScope, body: UserSelector) -> None:
-    """Add a user to a guild. Members stay as they are."""
+    """Add a user to a guild, unless they are a member already."""
     user = await find_user(scope.runtime, body.user)
     if user.id in scope.snapshot.members:
         return

@@ -1,4 +1,4 @@
-"""The test of notifications for the operator, who runs it as `hearth doctor push`."""
+"""Sends the test notifications of `hearth doctor push`."""
 
 from msgspec import Struct
 

@@ -1,4 +1,4 @@
-"""The operations by which operators read and change the settings that the database keeps."""
+"""Operations that read and change the settings stored in the database."""
 
 import re
 from typing import Annotated, Any
@@ -24,7 +24,7 @@ _LOGGED_SETTINGS = re.compile(
     r"|backups\.(at|keep_\w+|test_days|public_keys|s3_endpoint|s3_region|sftp_host_keys)"
     r"|voice\.(addresses|stun|turn|p2p|\w+_kbps|guests_check)"
 )
-"""Settings whose values follow their names in the log. Usernames are missing: some are tokens."""
+"""Settings whose values may be logged. Usernames are excluded, because some are tokens."""
 
 _URL_SETTINGS = {"mail.server", "backups.s3_endpoint", "updates.url", "voice.turn", "voice.stun"}
 """Settings that can have a password before an "@", or a token after a "?"."""
@@ -37,7 +37,7 @@ class ServerSettingsForm(Struct):
 
 
 def summarize_settings_change(body: ServerSettingsForm) -> str:
-    """Return the entry of the operator log. It has the new values, except those of secrets."""
+    """Return the operator log summary, with the new values of non-secret settings."""
     destination = body.values.get("backups.place")
     # A mistyped address can have a password before its "@".
     to = (
@@ -45,7 +45,7 @@ def summarize_settings_change(body: ServerSettingsForm) -> str:
         if isinstance(destination, str)
         else ""
     )
-    # The log cuts long entries. It must keep the names, and first those of backups.
+    # The log truncates long entries. Setting names must survive, above all those of backups.
     names = sorted(body.values, key=lambda name: not name.startswith("backups."))
     start = f"{to}Change the settings "
     text = start + ", ".join(_describe_change(name, body.values[name]) for name in names)

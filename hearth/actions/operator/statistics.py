@@ -1,4 +1,4 @@
-"""Lists and statistics for the operator: people, bots, guilds, and the use of the disk."""
+"""Lists and statistics for the operator: users, bots, guilds and disk usage."""
 
 import asyncio
 import os
@@ -55,11 +55,11 @@ DISK_CATEGORIES = {
     "cache": "cache",
     "recent": "cache",
 }
-"""Names of the parts of the data directory; the rest is `other`."""
+"""Usage category for each entry of the data directory. The default is `other`."""
 
 
 class PageForm(Struct):
-    """A part of a list: up to `limit` entries with IDs above `after`."""
+    """A page of up to `limit` entries with IDs above `after`."""
 
     after: Annotated[int, Meta(ge=0, le=MAX_ID)] = 0
     limit: Annotated[int, Meta(ge=1, le=1000)] = 100
@@ -324,7 +324,7 @@ async def show_guild(scope: OperatorScope, body: GuildSelector) -> GuildDetails:
 
 @operation(name="measure_guild")
 async def measure_guild(scope: OperatorScope, body: GuildSelector) -> GuildUsage:
-    """Measure a guild's messages and files. Reads every message, beside everything else."""
+    """Measure a guild's messages and files. This reads every message, without blocking."""
     runtime = scope.runtime
     row = await _get_guild_row(runtime, body.guild)
     snapshot = (await runtime.load_aggregate(row.id)).snapshot
@@ -396,7 +396,7 @@ async def _get_guild_row(runtime: Runtime, text: str) -> GuildListRow:
 
 
 def _measure_page(page: Sequence[bytes]) -> tuple[int, int | None]:
-    """Return the size of a page's records, and the ID before which the next page ends."""
+    """Return the size of a page's records, and the cursor of the next page."""
     size = sum(map(len, page))
     if len(page) < PAGE_SIZE:
         return size, None

@@ -1,4 +1,4 @@
-"""`hearth admin alert` and `hearth admin operator`: the alerts, and the operators of the server."""
+"""`hearth admin alert` and `hearth admin operator`."""
 
 import click
 
@@ -7,7 +7,7 @@ from hearth.commands.admin.client import AdminClient, admin_command
 
 @click.group()
 def alert() -> None:
-    """Problems that the server reports to its operators."""
+    """List and clear server alerts."""
 
 
 @alert.command("list")
@@ -31,7 +31,7 @@ def clear_alert(operator: AdminClient, key: str) -> None:
 
 @click.group("operator")
 def operators() -> None:
-    """The people who control the server in the console, and get its alerts."""
+    """Manage operators, who can use the console and receive alerts."""
 
 
 @operators.command("list")
@@ -52,7 +52,7 @@ def list_operators(operator: AdminClient) -> None:
 @click.argument("name", metavar="USER")
 @admin_command
 def add_operator(operator: AdminClient, name: str) -> None:
-    """Let a person control the whole server in the console, and get its alerts."""
+    """Make a user an operator, with full control of the server in the console."""
     operator.call("add_operator", {"user": name})
     operator.show({}, f"{name} is an operator, and can manage this whole server in the console.")
 
@@ -61,6 +61,6 @@ def add_operator(operator: AdminClient, name: str) -> None:
 @click.argument("name", metavar="USER")
 @admin_command
 def remove_operator(operator: AdminClient, name: str) -> None:
-    """Take the console and the alerts from a person."""
+    """Revoke a user's access to the console and to alerts."""
     operator.call("remove_operator", {"user": name})
     operator.show({}, f"{name} is not an operator, and has neither the console nor alerts.")

@@ -10,7 +10,7 @@ from hearth.commands.admin.client import AdminClient, admin_command
 
 @click.group()
 def appeal() -> None:
-    """Appeals against bans."""
+    """Review ban appeals."""
 
 
 @appeal.command("list")

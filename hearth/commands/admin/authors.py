@@ -10,7 +10,7 @@ from hearth.commands.admin.client import AdminClient, admin_command, confirm, ye
 
 @click.group()
 def author() -> None:
-    """Authors of imported guilds. AUTHOR is an ID or an old username."""
+    """Manage imported authors. AUTHOR is an ID or an old username."""
 
 
 @author.command("list")
@@ -91,7 +91,7 @@ def restore_rights(operator: AdminClient, guild: str, name: str) -> None:
 @click.argument("name", metavar="AUTHOR")
 @admin_command
 def link_author(operator: AdminClient, guild: str, name: str) -> None:
-    """Print a personal link, with which its holder joins and claims the author."""
+    """Print a personal link that joins the guild and claims the author."""
     value = _run_step(operator, "link", guild, name)
     operator.show(value, value["url"])
 
@@ -113,9 +113,9 @@ def erase_author(operator: AdminClient, guild: str, name: str, yes: bool) -> Non
 @yes_option
 @admin_command
 def object_to_imports(operator: AdminClient, foreign_id: str, lift: bool, yes: bool) -> None:
-    """Keep the person with this ID at the old service out of all imports, also earlier ones.
+    """Exclude a user of the old service from all past and future imports.
 
-    ID is a number, or a member ID of Slack such as U012AB3CD.
+    ID is a numeric user ID, or a Slack member ID such as U012AB3CD.
     """
     try:
         named: dict[str, int | str] = {"id": int(foreign_id)}

@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 @admin_command
 def backup(operator: AdminClient, directory: Path, previous: Path | None) -> None:
     """Copy all data to a new directory. The server can run meanwhile."""
-    # A running server makes the backup, and its working directory is another.
+    # A running server makes the backup, and has a different working directory.
     body = {"directory": os.path.abspath(directory)}
     if previous is not None:
         body["previous"] = os.path.abspath(previous)
@@ -105,7 +105,7 @@ def restore(
 def print_restore_result(
     operator: AdminClient, config: Config, result: "RestoreResult", *extra_lines: str
 ) -> None:
-    """Print what a restore has put into the data directory, then the lines in `extra_lines`."""
+    """Print a summary of the restored data, followed by `extra_lines`."""
     counts, target = result.counts, config.server.data
     value = {"data": str(target), **msgspec.to_builtins(result)}
     lines = [
@@ -143,7 +143,7 @@ def _open_bucket(config: Config, url: str) -> "S3Bucket":
 
 
 def _describe_file_location(config: Config, bucket: str) -> list[str]:
-    """Say where the files of restored data are, if a bucket plays a part."""
+    """Describe where the restored files are, if a bucket is involved."""
     if bucket:
         return [
             f"The files stay in {bucket}, where the sizes of all were compared. `hearth admin"
@@ -159,7 +159,7 @@ def _describe_file_location(config: Config, bucket: str) -> list[str]:
 
 @contextmanager
 def lock_empty_directory(data: Path) -> Generator[None]:
-    """Lock an empty data directory. If the block fails, leave only what a repeat can reuse."""
+    """Lock an empty data directory. On failure, keep only what a retry can reuse."""
     from hearth.store.data_directory import PLAN_FILE, RESTORE_DIR
 
     existed = data.exists()

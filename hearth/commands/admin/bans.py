@@ -7,7 +7,7 @@ from hearth.commands.admin.client import AdminClient, admin_command, pagination_
 
 @click.group()
 def ban() -> None:
-    """Bans from guilds."""
+    """Manage guild bans."""
 
 
 @ban.command("list")

@@ -7,7 +7,7 @@ from hearth.commands.admin.client import AdminClient, admin_command, pagination_
 
 @click.group()
 def bot() -> None:
-    """Bots."""
+    """Manage bots."""
 
 
 @bot.command("create")

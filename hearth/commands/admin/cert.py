@@ -1,4 +1,4 @@
-"""`hearth admin cert`: certificates for tests and local networks, and their authority."""
+"""`hearth admin cert`: creates a CA and certificates for tests and local networks."""
 
 import contextlib
 import json
@@ -92,7 +92,7 @@ def _write_certificate(folder: Path, names: list[str]) -> bool:
         known = LocalCa.read(file, password) if file.with_suffix(".key").exists() else None
     except CertificateError as error:
         raise click.ClickException(str(error)) from None
-    # A later call can name any host, and clients must keep their trust.
+    # No name constraints: a later call can add any host, and clients must keep trusting the CA.
     authority = known or LocalCa.create(file, names[0], private_only=False)
     certificate, key = authority.issue(names)
     write_atomically(folder / "key.pem", key)

@@ -1,4 +1,4 @@
-"""`hearth admin`: the group itself, and the commands that stand alone."""
+"""`hearth admin`: the command group and its top-level commands."""
 
 import sys
 from pathlib import Path
@@ -23,7 +23,7 @@ def admin(context: click.Context, config: Path | None, data: str | None, as_json
 @admin.command()
 @setup_command
 def claim(operator: AdminClient) -> None:
-    """Print a link that creates an owner's account. It works once, within a day."""
+    """Print a one-time link that creates an operator account. It is valid for a day."""
     created = operator.call("create_claim_link")
     operator.show(created, created["link"])
 
@@ -75,13 +75,13 @@ def _format_log_entry(entry: dict[str, Any]) -> str:
 
 @admin.group()
 def search() -> None:
-    """The search index of messages."""
+    """Manage the message search index."""
 
 
 @search.command("rebuild")
 @admin_command
 def rebuild_search(operator: AdminClient) -> None:
-    """Delete the search index and build it again, in the background."""
+    """Rebuild the search index in the background."""
     value = operator.call("rebuild_search")
     count = pluralize(value["documents"], "message")
     operator.show(value, f"The index of {count} was deleted. The server builds a new one.")
@@ -114,7 +114,7 @@ def stats(operator: AdminClient) -> None:
 @admin.command()
 @admin_command
 def check(operator: AdminClient) -> None:
-    """Read and verify all data. Exit with 1 and name each fault if there is one."""
+    """Verify all stored data. Exits with 1 and lists the problems if there are any."""
     value = operator.call("check_storage")
     faults = value["faults"]
     operator.show(value, *(faults or ["All is well."]))

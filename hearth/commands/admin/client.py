@@ -1,4 +1,4 @@
-"""The operator, on whose behalf every `hearth admin` command acts, and how commands print."""
+"""The client through which `hearth admin` commands call operations, and shared options."""
 
 import json
 import os
@@ -54,7 +54,7 @@ _SESSION_SAFE_OPERATIONS = frozenset(
         "show_message",
     }
 )
-"""Operations that change nothing that open gateway sessions know about."""
+"""Operations that do not invalidate saved gateway sessions."""
 
 _ERROR_HINTS = {
     10003: "There is no such channel; `hearth admin guild show GUILD` lists channels with IDs.",
@@ -75,24 +75,24 @@ _ERROR_HINTS = {
 
 
 class AdminClient:
-    """Calls operations: of the running server, or on the data itself if no server runs."""
+    """Calls operations on the running server, or in this process if no server is running."""
 
     def __init__(self, config_file: Path | None, data: str | None, as_json: bool) -> None:
         self.config_file = config_file
         """The file that the settings came from."""
         self.data = data
-        """The data directory that the command line names."""
+        """The value of `--data`."""
         self.as_json = as_json
 
     @cached_property
     def config(self) -> Config:
-        """The settings. They are read when a command first needs them."""
+        """The configuration, loaded on first use."""
         return load_config(self.config_file, self.data)
 
     def call(
         self, operation: str, body: dict[str, Any] | None = None, **params: int
     ) -> dict[str, Any]:
-        """Return the value of an operation. An error is printed and ends the command with 1."""
+        """Call an operation and return its result. On an error, print it and exit with 1."""
         request = {"operation": operation, "params": params, "body": body}
         try:
             response = send_admin_request(self.config.server.data / "admin.sock", request)
@@ -103,7 +103,7 @@ class AdminClient:
         return response["value"] or {}
 
     def _call_in_process(self, request: dict[str, Any]) -> dict[str, Any]:
-        """Open the data in this process. Its modules load only here, because they take a second."""
+        """Open the stores in this process. The imports are local because they take a second."""
         if self.config.cluster.address is not None:
             raise click.ClickException(
                 "No node of the cluster runs on this machine yet. Start Hearth, and wait for it."
@@ -150,8 +150,8 @@ class AdminClient:
     def show(self, value: dict[str, Any], *records: str) -> None:
         """Print `value` as JSON, or `records` as text.
 
-        Each record begins a line. Its further lines are indented, and control characters are
-        shown as escapes, so that no name and no message can look like another record.
+        Each record starts on a new line. Continuation lines are indented and control characters are
+        escaped, so that user content cannot pose as another record.
         """
         if self.as_json:
             click.echo(json.dumps(value))
@@ -165,7 +165,7 @@ class AdminClient:
 
 
 def _format_error(error: dict[str, Any]) -> str:
-    """Return an error of the API, including errors in single fields, as one line."""
+    """Format an API error, including its field errors, as one line."""
     code = error.get("code", 0)
     if code in _ERROR_HINTS:
         return _ERROR_HINTS[code]
@@ -183,19 +183,16 @@ def _format_error(error: dict[str, Any]) -> str:
 
 
 def admin_command(work: Callable[Concatenate[AdminClient, P], None]) -> Callable[P, None]:
-    """Return a command that gets the operator first, and takes the options of its group too.
+    """Pass the `AdminClient` to a command, and let it accept its group's options.
 
-    It refuses to run if there is no data, so that a mistyped directory cannot pass for an empty
+    The command fails if there is no data, so that a mistyped directory cannot pass for an empty
     server.
     """
     return _wrap_command(work, needs_data=True)
 
 
 def setup_command(work: Callable[Concatenate[AdminClient, P], None]) -> Callable[P, None]:
-    """Return a command like `admin_command` that may create the data directory.
-
-    This is for commands that people run before they first start a server.
-    """
+    """Like `admin_command`, for commands that may run before the data directory exists."""
     return _wrap_command(work, needs_data=False)
 
 
@@ -230,7 +227,7 @@ def _wrap_command(
 
 
 def pagination_options(work: Callable[P, None]) -> Callable[P, None]:
-    """Give a command that lists by ID the options `--after` and `--limit`."""
+    """Add the `--after` and `--limit` options."""
     after = click.option("--after", type=int, default=0, help="Only IDs above this one.")
     limit = click.option(
         "--limit", type=int, default=100, help="Maximum number of results, up to 1000."
@@ -239,11 +236,11 @@ def pagination_options(work: Callable[P, None]) -> Callable[P, None]:
 
 
 def yes_option(work: Callable[P, None]) -> Callable[P, None]:
-    """Give a command the option `--yes`, for `confirm`."""
+    """Add the `--yes` option, for use with `confirm`."""
     return click.option("--yes", is_flag=True, help="Do not ask for confirmation.")(work)
 
 
 def confirm(question: str, yes: bool) -> None:
-    """Ask for confirmation at a terminal, and end the command on "no". Scripts are not asked."""
+    """Ask for confirmation on a terminal, and abort on "no". Scripts are never prompted."""
     if not yes and sys.stdin.isatty():
         click.confirm(escape_and_indent(question), abort=True, err=True)

@@ -1,4 +1,4 @@
-"""Stands in for a server that does not run, for commands whose work outlasts one call."""
+"""A temporary in-process server, for commands whose work outlasts a single call."""
 
 import threading
 from collections.abc import Callable, Generator
@@ -17,9 +17,9 @@ from hearth.net.admin_client import send_admin_request
 
 @contextmanager
 def ensure_server(operator: AdminClient) -> Generator[bool]:
-    """Make sure that something answers the operator's calls. Yields whether a server does.
+    """Ensure that the admin socket is served. Yield whether a real server is running.
 
-    Otherwise a thread opens the data and the admin socket until the block ends.
+    If none is, a thread opens the stores and the admin socket for the duration of the block.
     """
     config = operator.config
     if config.cluster.address is not None or _is_running(config):
@@ -56,10 +56,7 @@ def _is_running(config: Config) -> bool:
 
 
 def _serve(config: Config, started: Future[Callable[[], object]]) -> None:
-    """Answer calls until the function in `started` is called.
-
-    `started` gets a failure to open instead.
-    """
+    """Serve the admin socket. `started` resolves to a stop function, or to the startup error."""
     import asyncio
 
     from hearth.actions.messages.consumers import search, unread

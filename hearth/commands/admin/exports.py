@@ -1,4 +1,4 @@
-"""Brings an export from the server's disk to the file that the operator names."""
+"""Moves an export from the data directory to the operator's output file."""
 
 import os
 import shutil

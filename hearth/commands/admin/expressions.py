@@ -1,4 +1,4 @@
-"""`hearth admin emoji`: emojis of guilds."""
+"""`hearth admin emoji` and `hearth admin sticker`."""
 
 from typing import Any
 
@@ -9,7 +9,7 @@ from hearth.commands.admin.client import AdminClient, admin_command
 
 @click.group()
 def emoji() -> None:
-    """Emojis of guilds."""
+    """Manage custom emojis."""
 
 
 @emoji.command("list")
@@ -33,7 +33,7 @@ def delete_emoji(operator: AdminClient, guild_name: str, name: str) -> None:
 
 @click.group()
 def sticker() -> None:
-    """Stickers of guilds."""
+    """Manage stickers."""
 
 
 @sticker.command("list")

@@ -28,7 +28,7 @@ CHANNEL_TYPE_NAMES = {
 
 @click.group()
 def guild() -> None:
-    """Guilds. The web client calls them communities."""
+    """Manage guilds. The web client calls them communities."""
 
 
 @guild.command("create")
@@ -109,7 +109,7 @@ def list_members(operator: AdminClient, name: str, after: int, limit: int) -> No
 @click.argument("name", metavar="[GUILD]", required=False)
 @admin_command
 def measure_guilds(operator: AdminClient, name: str | None) -> None:
-    """Measure the size of a guild's messages and files, or of every guild's."""
+    """Show the storage used by one guild's messages and files, or by each guild's."""
     names = [name] if name is not None else operator.list_guild_ids()
     value = {"guilds": [operator.call("measure_guild", {"guild": name}) for name in names]}
     operator.show_list(

@@ -1,4 +1,4 @@
-"""The texts of `hearth admin import`: check, progress and report."""
+"""Formats the output of `hearth admin import`: checks, progress and reports."""
 
 import shutil
 from itertools import groupby
@@ -85,7 +85,7 @@ def format_check(run: dict[str, Any]) -> list[str]:
 
 
 def format_report(run: dict[str, Any]) -> list[str]:
-    """Return what an import has brought and left out."""
+    """Return what an import has imported and skipped."""
     imported = f"It has imported {_format_counts(run['done'])} to the community {run['guild_id']}."
     return [
         *format_status(run),

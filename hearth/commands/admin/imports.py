@@ -1,4 +1,4 @@
-"""`hearth admin import`: brings a community over from another service."""
+"""`hearth admin import`: imports a community from another service."""
 
 import sys
 import time
@@ -25,7 +25,7 @@ ImportJson = dict[str, Any]
 """An `ImportObject` as JSON data."""
 
 MAX_POLL_INTERVAL_S, MIN_POLL_INTERVAL_S = 1.0, 0.05
-"""Longest and first time between two looks at an import."""
+"""Polling backs off from the minimum to the maximum."""
 
 _ACTIVE_STATES = frozenset({"checking", "running", "undoing"})
 
@@ -40,7 +40,7 @@ _detach_option = click.option(
 
 @click.group("import")
 def imports() -> None:
-    """Bring a community over from Discord, Slack or another Hearth."""
+    """Import a community from Discord, Slack or another Hearth."""
 
 
 @imports.command("bot")
@@ -63,7 +63,7 @@ def show_bot(operator: AdminClient, address: str | None) -> None:
 def check(
     operator: AdminClient, path: Path | None, bot: bool, guild: int | None, address: str | None
 ) -> None:
-    """Say what an import of PATH would bring, and what it would cost. Imports nothing.
+    """Preview what an import of PATH contains, and its time and disk needs. Imports nothing.
 
     PATH is a folder or zip file from DiscordChatExporter, Slack or Hearth.
     """
@@ -113,7 +113,7 @@ def pause(operator: AdminClient, import_id: int) -> None:
 @_detach_option
 @admin_command
 def resume(operator: AdminClient, import_id: int, new_token: bool, detach: bool) -> None:
-    """Go on with a paused, stopped or interrupted import, and show its progress."""
+    """Resume a paused, stopped or interrupted import, and show its progress."""
     _run_step(operator, import_id, "resume", detach, token=_read_token() if new_token else None)
 
 
@@ -169,7 +169,7 @@ def status(operator: AdminClient, import_id: int) -> None:
 @_id_argument
 @admin_command
 def report(operator: AdminClient, import_id: int) -> None:
-    """Print what an import has brought, and what it has left out and why."""
+    """Print what was imported, and what was skipped and why."""
     run = operator.call("show_import", {"id": import_id})
     operator.show(run, *(format_report(run) if run["started_at"] else _format_summary(run)))
 
@@ -196,7 +196,7 @@ def _read_token() -> str:
 
 
 def _run_step(operator: AdminClient, import_id: int, step: str, detach: bool, **extra: Any) -> None:
-    """Take a step, and wait for the work that it causes."""
+    """Trigger a step, and wait for it to finish."""
     body = {"id": import_id, "step": step, **extra}
     if detach:
         _print_result(operator, operator.call("steer_import", body))
@@ -227,7 +227,7 @@ def _handle_interrupt(import_id: int, has_server: bool) -> Generator[None]:
 
 
 def _watch(operator: AdminClient, run: ImportJson) -> ImportJson:
-    """Return an import once its work has ended. A terminal shows the progress meanwhile."""
+    """Poll until the import is idle, showing progress on a terminal. Return its final state."""
     show_progress = sys.stderr.isatty() and not operator.as_json
     delay_s = MIN_POLL_INTERVAL_S
     while run["state"] in _ACTIVE_STATES:
@@ -256,7 +256,7 @@ def _poll(operator: AdminClient, import_id: str) -> ImportJson:
 
 
 def _print_result(operator: AdminClient, run: ImportJson) -> None:
-    """Print an import, and end with 1 if it has failed or stopped."""
+    """Print an import, and exit with 1 if it has failed or stopped."""
     operator.show(run, *_format_summary(run))
     if run["state"] in ("failed", "stopped"):
         sys.exit(1)

@@ -7,7 +7,7 @@ from hearth.commands.admin.client import AdminClient, admin_command
 
 @click.group()
 def invite() -> None:
-    """Invites to guilds."""
+    """Manage guild invites."""
 
 
 @invite.command("list")

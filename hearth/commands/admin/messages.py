@@ -8,7 +8,7 @@ from hearth.commands.formatting import format_size
 
 @click.group()
 def message() -> None:
-    """Single messages. The command `messages` reads a channel."""
+    """Show or delete one message. To read a channel, use `messages`."""
 
 
 @message.command("show")

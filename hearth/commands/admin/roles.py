@@ -7,7 +7,7 @@ from hearth.commands.admin.client import AdminClient, admin_command
 
 @click.group()
 def role() -> None:
-    """Roles of guilds."""
+    """Manage guild roles."""
 
 
 @role.command("list")

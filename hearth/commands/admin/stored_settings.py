@@ -1,4 +1,4 @@
-"""`hearth admin settings`: the settings of the console, which other commands need too."""
+"""`hearth admin settings`, and access to the stored settings for other commands."""
 
 import json
 from contextlib import suppress
@@ -10,11 +10,11 @@ from hearth.commands.admin.client import AdminClient, admin_command
 from hearth.config import Config
 
 READ_TIMEOUT_S = 5.0
-"""Time for the database to tell the settings of the console."""
+"""Timeout for reading the stored settings from the database."""
 
 
 def load_stored_settings(config: Config) -> Config:
-    """Return the settings with those of the console, if the database can be read now.
+    """Apply the console's settings to `config`, if the database is readable.
 
     This needs no running server, and takes no lock.
     """
@@ -44,7 +44,7 @@ def load_stored_settings(config: Config) -> Config:
 
 @click.group("settings")
 def stored_settings() -> None:
-    """The settings that operators have changed in the console."""
+    """Manage the settings saved in the console."""
 
 
 @stored_settings.command("list")
@@ -70,7 +70,7 @@ def list_settings(operator: AdminClient) -> None:
 @click.option("--all", "everything", is_flag=True, help="Reset all console settings.")
 @admin_command
 def reset_settings(operator: AdminClient, names: tuple[str, ...], everything: bool) -> None:
-    """Give settings their defaults again. NAME is a section, or SECTION.KEY."""
+    """Reset settings to their defaults. NAME is a section, or SECTION.KEY."""
     if bool(names) == everything:
         raise click.UsageError("Name the settings to reset, or give --all.")
     known = operator.call("show_server_settings")["settings"]

@@ -1,4 +1,4 @@
-"""`hearth admin user`: accounts of people. Some commands accept bots too."""
+"""`hearth admin user`: user accounts. Some commands also accept bots."""
 
 import sys
 from collections.abc import Iterator
@@ -22,7 +22,7 @@ from hearth.core.users import usernames
 
 @click.group()
 def user() -> None:
-    """Accounts of people."""
+    """Manage user accounts."""
 
 
 @user.command("create")
@@ -98,9 +98,9 @@ def reset_user(
     remove_second_factor: bool,
     remove_all: bool,
 ) -> None:
-    """Print a link that sets a new password. It works once, within a day.
+    """Print a one-time password reset link, which is valid for a day.
 
-    Each option takes effect at once, and ends all sessions of the account.
+    Each option takes effect immediately, and ends all of the account's sessions.
     """
     remove = {
         "passkeys": remove_passkeys or remove_all,
@@ -190,7 +190,7 @@ def show_user(operator: AdminClient, name: str) -> None:
 
 
 def _format_login_methods(methods: dict[str, Any] | None) -> Iterator[str]:
-    """Yield a line for each way to log in that is not an ordinary password."""
+    """Yield a line for each login method other than a password."""
     if methods is None:
         return
     if not methods["password"]:

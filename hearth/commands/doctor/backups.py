@@ -1,4 +1,4 @@
-"""The findings of `hearth doctor` about backups, from a look at their place."""
+"""Doctor checks for the backup destination and the backups in it."""
 
 import tempfile
 import time
@@ -23,14 +23,14 @@ from hearth.store.backups.repository import BackupRepository, RepositoryListing
 DAY_S = 86_400
 
 MAX_BACKUP_AGE_S = 1.5 * DAY_S
-"""Age at which the newest backup shows that a night was missed."""
+"""A latest backup older than this means that a nightly run was missed."""
 
 _SUBJECT = "backups"
 _RUN_HINT = "Run `hearth backups run`, which says what is wrong."
 
 
 def check_backups(config: Config) -> list[Finding]:
-    """Check that the place answers, and that it has a recent and a tested backup."""
+    """Check that the destination is reachable, and has a recent backup and a tested one."""
     settings = config.backups
     if (active := _get_active_destination(config)) != settings.place:
         return [_report_config_mismatch(active, settings.place)]
@@ -59,7 +59,7 @@ def check_backups(config: Config) -> list[Finding]:
 
 
 async def _inspect(repository: BackupRepository) -> tuple[RepositoryListing, bool]:
-    """Return the backups of a place, and whether it keeps old versions of objects."""
+    """Return the repository's listing, and whether its bucket has versioning."""
     contents = await repository.list_backups()
     return contents, isinstance(
         repository.destination, BucketDestination
@@ -67,15 +67,15 @@ async def _inspect(repository: BackupRepository) -> tuple[RepositoryListing, boo
 
 
 def _get_active_destination(config: Config) -> str | None:
-    """Return the place of the running server. If none tells it, return that of the settings."""
+    """Return the running server's destination, falling back to the configured one."""
     report = None
-    with suppress(ServerQueryError, OSError):  # The check of the server reports these.
+    with suppress(ServerQueryError, OSError):  # `check_server` reports these.
         report = query_server(config, "report_health")
     return (report or {}).get("backup_place", config.backups.place)
 
 
 def _report_config_mismatch(active: str | None, configured: str | None) -> Finding:
-    """Report that the running server has another place than the settings of this command."""
+    """Report that the running server uses a different destination than this command."""
     if active is None:
         text = f"The running server makes no backups, although these settings name {configured}."
         remedy = "Restart it with these settings: hearth serve --config FILE"

@@ -1,4 +1,4 @@
-"""The findings of `hearth doctor messages`, in plain words."""
+"""Doctor checks for Cassandra: `hearth doctor messages`."""
 
 import time
 from ast import literal_eval
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from hearth.store.cassandra.connection import CassandraConnection
 
 MAX_LATENCY_MS = 20.0
-"""Time of a read above which there is a warning. Each message waits for Cassandra."""
+"""Read latency that triggers a warning. Every message waits for Cassandra."""
 
 
 def check_messages(address: str | None, known_id: str) -> list[Finding]:
@@ -49,7 +49,7 @@ def _check_keyspace(connection: "CassandraConnection", known_id: str) -> list[Fi
     from hearth.store.cassandra.keyspace import find_keyspace_problems, get_keyspace_id
 
     text = "SELECT release_version FROM system.local"
-    connection.all(text)  # The first one takes longer.
+    connection.all(text)  # Warm up the prepared statement.
     started_at = time.perf_counter()
     [(version,)] = connection.all(text)
     elapsed_ms = (time.perf_counter() - started_at) * 1000
@@ -92,7 +92,7 @@ def _check_writes(connection: "CassandraConnection") -> list[Finding]:
 
 
 def _check_replication(connection: "CassandraConnection") -> Finding:
-    """Say how many nodes keep each message."""
+    """Check the replication factor against the number of nodes."""
     [(options,)] = connection.all(
         "SELECT replication FROM system_schema.keyspaces WHERE keyspace_name = ?",
         (connection.location.keyspace,),

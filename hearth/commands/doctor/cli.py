@@ -1,4 +1,4 @@
-"""`hearth doctor`: find problems of a server, and say how to solve them."""
+"""`hearth doctor`: diagnoses problems and suggests fixes."""
 
 import json
 import sys
@@ -38,10 +38,10 @@ _STATE_LABELS = {"ok": "ok", "warning": "look", "trouble": "TROUBLE"}
 def doctor(
     context: click.Context, config: Path | None, data: str | None, as_json: bool, timeout: int
 ) -> None:
-    """Find problems of a server and of the services that it uses.
+    """Diagnose the server and the services that it uses.
 
-    Without a command, this checks everything and exits with 1 if something is wrong. It sends no
-    email and no notification.
+    Without a subcommand, this runs all checks and exits with 1 if something is wrong. It sends no
+    email or notification.
     """
     if context.invoked_subcommand is not None:
         given = {"config": config, "data": data, "as_json": as_json}
@@ -64,7 +64,7 @@ def doctor(
 @click.option("--data", help="Data directory of the server. Default: ./data.")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON, for scripts.")
 def voice(config: Path | None, data: str | None, as_json: bool) -> None:
-    """Check everything that voice needs of a running server. Exits with 1 if something is wrong."""
+    """Check voice connectivity to a running server. Exits with 1 if something is wrong."""
     settings = load_config(config, data)
     require_data(settings)
     findings, routes = _diagnose_voice(load_stored_settings(settings))
@@ -179,7 +179,7 @@ def look_at_messages(config: Path | None, data: str | None, as_json: bool) -> No
 @click.option("--data", help="Data directory of the server. Default: ./data.")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON, for scripts.")
 def counters(config: Path | None, data: str | None, as_json: bool) -> None:
-    """Check the Valkey or Redis of the server. Exits with 1 if something is wrong."""
+    """Check the Valkey or Redis servers. Exits with 1 if something is wrong."""
     import asyncio
 
     from hearth.commands.doctor.valkey import check_counters
@@ -209,7 +209,7 @@ def mail(address: str, config: Path | None, data: str | None) -> None:
     server = create_smtp_client(settings)
     if server is None:
         raise click.ClickException("Email is off. Set server and sender in section [mail].")
-    logging.disable()  # The command itself tells the reason of a failure.
+    logging.disable()  # The command prints the reason itself.
     name = truncate_line(settings.server.name)
     text = f"This is a test email from {name}. This server can now send email."
     sent = asyncio.run(server.send(render_email(address, f"Test email from {name}", [text])))
@@ -249,14 +249,14 @@ def look_at_files(config: Path | None, data: str | None, as_json: bool) -> None:
     settings = load_config(config, data)
     if settings.storage.files == "disk":
         require_data(settings)
-    logging.disable()  # The findings themselves tell the reason of a failure.
+    logging.disable()  # The findings already explain each failure.
     with report_errors(settings):
         findings = check_files(settings)
     _report(findings, as_json)
 
 
 def _diagnose_voice(config: "Config") -> "tuple[Sequence[Finding], Sequence[MediaRoute]]":
-    """Return all findings, and the ways to the media server."""
+    """Return all findings, and the routes to the media server."""
     # Only this command needs these modules.
     from hearth.commands.doctor.clock import check_clock, is_clock_synchronized
     from hearth.commands.doctor.tls import check_tls

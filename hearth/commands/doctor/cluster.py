@@ -1,4 +1,4 @@
-"""The findings of `hearth doctor cluster`, in plain words."""
+"""Doctor checks for a cluster: `hearth doctor cluster`."""
 
 import socket
 from datetime import UTC, datetime
@@ -12,10 +12,10 @@ from hearth.core.cluster.health import OUTDATED
 from hearth.core.cluster.status import STATUS_SOCKET, ClusterStatus, NodeStatus
 
 MAX_CLOCK_SKEW_S = 2.0
-"""Difference to the clock of the database that causes a warning."""
+"""Clock skew from the database that triggers a warning."""
 
 MAX_LAG_S = 0.5
-"""Time for an answer of the owner that causes a warning."""
+"""Lag behind the leader that triggers a warning."""
 
 _MISSING_ROLE_EFFECTS = {
     "gateway": "clients cannot connect",
@@ -32,7 +32,7 @@ _MISMATCH_EFFECTS = (
 """The effect if a part of `NodeLoad.rules` differs, and the settings behind it."""
 
 STATUS_TIMEOUT_S = 40.0
-"""Time for the node to answer. A database that is away can delay the answer."""
+"""Generous, because an unavailable database can delay the node's response."""
 
 
 def fetch_cluster_status(data: Path) -> ClusterStatus | None:
@@ -48,7 +48,7 @@ def fetch_cluster_status(data: Path) -> ClusterStatus | None:
 
 
 def format_node(status: ClusterStatus, node: NodeStatus) -> str:
-    """Return the line of `hearth cluster` about one node."""
+    """Format one node's line of `hearth cluster`."""
     work = node.work
     parts = ["waits" if work is None or work.lag_s is None else "follows"]
     if node.address == status.owner:
@@ -81,7 +81,7 @@ def check_cluster(config: Config) -> list[Finding]:
 
 
 def evaluate_cluster(status: ClusterStatus, expected: tuple[str, ...]) -> list[Finding]:
-    """Judge the state of a cluster whose settings name the nodes `expected`."""
+    """Evaluate a cluster's status. `expected` are the configured node addresses."""
     names = {node.address: node.name for node in status.nodes}
     findings = [
         Finding("node", "ok", f"{status.name} at {status.address} is a node of the cluster.")
@@ -145,7 +145,7 @@ def _check_jobs(status: ClusterStatus) -> list[Finding]:
 
 
 def _check_counters(status: ClusterStatus) -> list[Finding]:
-    """Name the nodes that would forget the counters of the others as the owner."""
+    """Report nodes that would lose the shared counters if they became the leader."""
     works = {node.name: node.work for node in status.nodes if node.work is not None}
     candidates = {name: work.counters for name, work in works.items() if "jobs" in work.roles}
     lacking = [name for name, has in candidates.items() if not has and any(candidates.values())]
@@ -157,7 +157,7 @@ def _check_counters(status: ClusterStatus) -> list[Finding]:
 
 
 def _check_connections(status: ClusterStatus) -> list[Finding]:
-    """Name the nodes whose links are missing or slow."""
+    """Report nodes whose connections are down or slow."""
     is_served = any(node.work is None or node.work.lag_s is not None for node in status.nodes)
     findings: list[Finding] = []
     for node in status.nodes:
@@ -221,7 +221,7 @@ def _check_eligibility(status: ClusterStatus) -> list[Finding]:
 
 
 def _check_quorum(status: ClusterStatus) -> Finding:
-    """Say how many nodes may fail."""
+    """Report how many node failures the quorum tolerates."""
     voters = sum(node.votes for node in status.nodes)
     spare = voters - (voters + len(status.lost_voters)) // 2 - 1
     if spare > 0:

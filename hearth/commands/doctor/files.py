@@ -1,4 +1,4 @@
-"""The checks of `hearth doctor files`: everything that Hearth needs of a bucket."""
+"""Doctor checks for the S3 bucket: `hearth doctor files`."""
 
 import asyncio
 import secrets
@@ -19,7 +19,7 @@ from hearth.store.files.bucket_location import BucketLocation
 from hearth.store.transfer.file_state import DISK, get_active_transfer
 
 MAX_CLOCK_SKEW_S = 60.0
-"""A larger difference between the clocks causes a warning. S3 refuses 15 minutes."""
+"""Clock skew that triggers a warning. S3 rejects requests at 15 minutes."""
 
 _PROBE_CONTENT = b"hearth doctor files\n"
 

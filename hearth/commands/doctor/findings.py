@@ -1,4 +1,4 @@
-"""The checks of `hearth doctor`. Each returns findings in plain words."""
+"""The result type of all doctor checks."""
 
 from typing import Literal, NamedTuple
 
@@ -11,4 +11,4 @@ class Finding(NamedTuple):
     text: str
     todo: str = ""
     advice: Literal["", "listen", "mail", "contact", "backups"] = ""
-    """A fixed name of `todo`, if the console has a button of its own for it."""
+    """A stable identifier for `todo`, if the console has a button for it."""

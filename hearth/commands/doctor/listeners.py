@@ -1,4 +1,4 @@
-"""The findings of `hearth doctor` about the addresses that Hearth listens on."""
+"""Doctor checks for the listen addresses."""
 
 import errno
 import os
@@ -10,7 +10,7 @@ from hearth.config import Config
 from hearth.util.tcp_ports import ALLOW_LOW_PORTS, check_port
 
 _LOOPBACK_FOR_WILDCARD = {"0.0.0.0": "127.0.0.1", "::": "::1"}  # noqa: S104 - nothing listens here
-"""The address at which this machine reaches a port that is open on all addresses."""
+"""The address through which to reach a wildcard listener locally."""
 
 
 def check_listening(config: Config) -> list[Finding]:
@@ -18,7 +18,7 @@ def check_listening(config: Config) -> list[Finding]:
     report = query_server(config, "report_health")
     if report is None:
         return [found for each in config.http.listen for found in check_free(each)]
-    # The command line of the server can name other addresses than the settings.
+    # The server's `--listen` can override the configuration.
     addresses = [each.rpartition("://")[2] for each in report["listening"]] or config.http.listen
     return [
         _check_connection(address)
@@ -59,7 +59,7 @@ def _program_at(host: str, port: int) -> str:
 
 
 def _bind(host: str, port: int, kind: socket.SocketKind) -> None:
-    """Bind each address of a host. As at a start, one address that this machine has is enough."""
+    """Bind each address of a host. As at startup, one available address is enough."""
     errors: list[OSError] = []
     found = socket.getaddrinfo(host, port, type=kind, flags=socket.AI_PASSIVE)
     for family, _, _, _, name in found:

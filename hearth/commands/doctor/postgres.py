@@ -1,4 +1,4 @@
-"""The findings of `hearth doctor database`, in plain words."""
+"""Doctor checks for PostgreSQL: `hearth doctor database`."""
 
 import time
 
@@ -7,10 +7,10 @@ from hearth.core.ports.errors import StorageOpenError
 from hearth.store.metadata.backends import import_postgres
 
 MAX_CLOCK_SKEW_S = 1.0
-"""Difference between the clocks that causes a warning."""
+"""Clock skew that triggers a warning."""
 
 MIN_FREE_CONNECTIONS = 6
-"""Free connections below which there is a warning: Hearth uses 3, and 1 for a backup."""
+"""Fewer free connections trigger a warning. Hearth uses 3, plus 1 during a backup."""
 
 _CONNECTIONS_SQL = b"""
 SELECT current_setting('max_connections')::int

@@ -1,4 +1,4 @@
-"""The checks of `hearth doctor files` for direct downloads and uploads: it acts as a browser."""
+"""Doctor checks for direct downloads and uploads, which imitate a browser."""
 
 import json
 import secrets
@@ -22,11 +22,11 @@ from hearth.store.files.presigned_probe import (
 from hearth.store.files.presigned_urls import UrlPresigner
 
 _PLACEHOLDER_ORIGIN = "https://hearth.invalid"
-"""Stands for the address of the web client if the settings do not tell it."""
+"""Stands in for the web client's origin if `public_url` is not set."""
 
 
 async def check_presigned(location: BucketLocation, config: Config) -> list[Finding]:
-    """Try the signed addresses that the settings turn on, with small objects of its own."""
+    """Probe the enabled kinds of presigned URLs with small test objects."""
     storage, public = config.storage, config.http.public_url
     signer = UrlPresigner(location, storage.s3_public_endpoint, time.time)
     page = None if public is None else url_origin(public)
@@ -60,7 +60,7 @@ async def check_presigned(location: BucketLocation, config: Config) -> list[Find
 
 
 def _check_origin(bucket: str, page: str | None) -> list[Finding]:
-    """Check that browsers which show the page will contact the bucket."""
+    """Check that browsers on the web client's origin may contact the bucket."""
     remedy = "Set s3_public_endpoint in section [storage] to an address that all clients reach."
     if "[" in bucket:
         text = f"Browsers cannot use {bucket}: the policy of a page cannot name an IPv6 address."
@@ -103,7 +103,7 @@ def _report_probe(what: str, origin: str, fault: str) -> Finding:
 
 
 def _check_cors(location: BucketLocation, url: str, page: str | None) -> Finding:
-    """Upload as a browser does: it asks first, and needs the permission in both replies."""
+    """Upload like a browser. Both the preflight and the PUT response must allow the origin."""
     origin = page or _PLACEHOLDER_ORIGIN
     headers = {
         "Origin": origin,

@@ -1,4 +1,4 @@
-"""The findings of `hearth doctor push`, in plain words."""
+"""Doctor checks for push notifications: `hearth doctor push`."""
 
 from typing import Any
 

@@ -46,10 +46,11 @@ CHECKS: tuple[tuple[str, Check], ...] = (
     ("versions", check_versions),
     ("sso", check_sso),
 )  # fmt: skip
-"""Each check: its name, and its function, which gets the settings.
+"""The name and function of each check.
 
-A check returns a list of `Finding`. It works with and without a running server, changes nothing,
-sends no email and no notification, and tells no secret. Each warning and trouble has a remedy.
+A check takes the configuration and returns findings. It works with or without a running server,
+changes nothing, sends no email or notification, and reveals no secret. Every finding that is not
+"ok" has a remedy.
 """
 
 _USES_STORED_SETTINGS = {"operators", "mail", "push", "voice", "backups", "versions"}

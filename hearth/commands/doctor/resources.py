@@ -1,4 +1,4 @@
-"""The findings of `hearth doctor` about the disk and the memory of this machine."""
+"""Doctor checks for disk space and memory."""
 
 import os
 import socket
@@ -12,20 +12,19 @@ from hearth.core.operator.disk_space import low_space_threshold
 from hearth.store.network_share import detect_network_share
 
 MIN_FREE_INODES = 1000
-"""Number of files that a disk must still have room for."""
 
 LOG_WARNING_FRACTION = 0.9
-"""Part of `map_size_bytes` from which the message log is nearly full."""
+"""Fraction of `map_size_bytes` at which the message log counts as nearly full."""
 
 LOW_MEMORY_BYTES, CRITICAL_MEMORY_BYTES = 200_000_000, 50_000_000
-"""Available memory below which there is a warning, and trouble. Large images need the most."""
+"""Thresholds of available memory. Decoding large images needs the most."""
 
 _PEER_CREDENTIALS = struct.Struct("3i")
 """The process at the other end of a Unix socket: pid, uid and gid."""
 
 
 def check_disk(config: Config) -> list[Finding]:
-    """Check the disk of the data directory, and the room in the message log."""
+    """Check the free space on the data disk and in the message log."""
     data, storage = config.server.data.absolute(), config.storage
     # A node of a cluster has no directory before its first start.
     disk = os.statvfs(next(each for each in (data, *data.parents) if each.exists()))
@@ -89,7 +88,7 @@ def evaluate_memory(root: Path, pid: int) -> list[Finding]:
     for group in groups:
         limit = _read_text(group / "memory.max").strip()
         if limit.isdecimal():
-            # The system takes the cache of files back when it needs to, so it counts as free.
+            # The page cache is reclaimable, so it counts as free.
             left = max(0, int(limit) - _read_counters(group / "memory.stat").get("anon", 0))
             if left < free:
                 free, total = left, int(limit)
@@ -106,7 +105,7 @@ def evaluate_memory(root: Path, pid: int) -> list[Finding]:
 
 
 def _server_pid(data: Path) -> int:
-    """Return the process of the server, or 0 if there is none or it is in another container."""
+    """Return the server's PID, or 0 if it is not running or is in another container."""
     with socket.socket(socket.AF_UNIX) as connection:
         try:
             connection.connect(str(data / "admin.sock"))
@@ -117,7 +116,7 @@ def _server_pid(data: Path) -> int:
 
 
 def _find_cgroups(root: Path, pid: int) -> list[Path]:
-    """Return the folder of a process's control group (version 2), then those above it."""
+    """Return a process's cgroup v2 directory, followed by its ancestors."""
     for line in _read_text(root / f"proc/{pid}/cgroup").splitlines():
         if line.startswith("0::/"):
             own = Path(line.removeprefix("0::/"))
@@ -126,7 +125,7 @@ def _find_cgroups(root: Path, pid: int) -> list[Path]:
 
 
 def _read_counters(path: Path) -> dict[str, int]:
-    """Return the numbers of a file in which each line has a name and a number."""
+    """Parse a file of `name value` lines."""
     lines = (line.split() for line in _read_text(path).splitlines())
     return {name.removesuffix(":"): int(number) for name, number, *_ in lines}
 

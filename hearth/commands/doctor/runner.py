@@ -1,6 +1,6 @@
-"""Runs the checks of `hearth doctor` side by side, so that none can delay or stop another.
+"""Runs the doctor checks in parallel, isolated from each other.
 
-Each check has a process of its own: a driver or a name lookup that hangs cannot be interrupted.
+Each check gets its own process, because a hung driver or DNS lookup cannot be interrupted.
 """
 
 import logging
@@ -26,7 +26,7 @@ _RETRY_HINT = "Then run `hearth doctor` again."
 def run_checks(
     checks: Mapping[str, Check], config: Config, timeout_s: float
 ) -> dict[str, list[Finding]]:
-    """Return the findings of each check by its name. A check that fails or hangs is trouble."""
+    """Return each check's findings by name. A crash or timeout becomes a finding too."""
     forks = multiprocessing.get_context("fork")
     running: dict[str, tuple[BaseProcess, Connection]] = {}
     try:
@@ -52,7 +52,7 @@ def run_checks(
 def _run_in_child(
     name: str, check: Check, config: Config, writer: Connection, timeout_s: float
 ) -> None:
-    logging.disable()  # The findings themselves tell the reason of a failure.
+    logging.disable()  # The findings already explain each failure.
     signal.signal(signal.SIGINT, signal.SIG_DFL)
     # If the command is killed, a check that hangs must still end.
     signal.signal(signal.SIGALRM, signal.SIG_DFL)
@@ -80,7 +80,7 @@ def _collect_findings(name: str, check: Check, config: Config) -> list[Finding]:
 
 
 def _with_remedy(finding: Finding) -> Finding:
-    """Give a next step to a finding whose text has the remedy, as the errors of stores do."""
+    """Add a generic remedy where the text already contains one, as storage errors do."""
     if finding.state == "ok" or finding.todo:
         return finding
     return finding._replace(todo=f"Correct this, or the setting that leads to it. {_RETRY_HINT}")

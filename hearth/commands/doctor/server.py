@@ -1,4 +1,4 @@
-"""The findings of `hearth doctor` about the server itself: its state, alerts and operators."""
+"""Doctor checks for the server itself: its state, alerts and operators."""
 
 import asyncio
 import time
@@ -45,7 +45,7 @@ def check_server(config: Config) -> list[Finding]:
 
 
 def _check_state(config: Config) -> list[Finding]:
-    """Check that the server runs and answers. Otherwise, check that its files are whole."""
+    """Check that the server responds or, if it is stopped, that its files are intact."""
     data = config.server.data.resolve()
     try:
         report = query_server(config, "report_health")
@@ -68,7 +68,7 @@ def _check_state(config: Config) -> list[Finding]:
 
 
 def check_alerts(config: Config) -> list[Finding]:
-    """List the alerts. They are warnings: the check of each subject says how bad it is."""
+    """List the active alerts as warnings. Each subject's own check decides the severity."""
     report = query_server(config, "list_alerts")
     if report is not None:
         alerts = report["alerts"]
@@ -116,9 +116,9 @@ def check_time(config: Config) -> list[Finding]:
 
 
 def _read_offline(config: Config, read: "Callable[[SqlMetadataStore], Awaitable[T]]") -> T | None:
-    """Read the metadata without a server, and without a lock that would keep one from starting.
+    """Read the metadata without a server, and without a lock that would block its startup.
 
-    Return None if they are away, damaged, or in the form of another version.
+    Return None if the database is unavailable, corrupt or from another version.
     """
     from hearth.store.metadata.backends import open_metadata_readonly
 

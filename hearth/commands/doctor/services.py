@@ -1,4 +1,4 @@
-"""The findings of `hearth doctor` about email, push and the storage servers that are in use."""
+"""Doctor checks for email, push and the configured storage servers."""
 
 import asyncio
 
@@ -8,7 +8,7 @@ from hearth.config import Config
 
 
 def check_mail(config: Config) -> list[Finding]:
-    """Connect to the mail server and log in, without an email."""
+    """Connect and log in to the SMTP server, without sending anything."""
     if config.mail.server is None:
         text = "Email is off, so nobody gets alerts or password reset links by email."
         remedy = "Set server and sender in section [mail]."
@@ -29,10 +29,7 @@ def check_mail(config: Config) -> list[Finding]:
 
 
 def check_push(config: Config) -> list[Finding]:
-    """Check the settings that notifications need, without a notification.
-
-    The check of the certificate reports missing HTTPS.
-    """
+    """Check the push settings without sending anything. The TLS check reports missing HTTPS."""
     from hearth.server.notifications.push import get_push_contact
 
     contact = push.check_contact(get_push_contact(config))

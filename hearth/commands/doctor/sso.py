@@ -1,4 +1,4 @@
-"""Checks of the providers for single sign-on."""
+"""Doctor checks for single sign-on providers."""
 
 import asyncio
 import secrets

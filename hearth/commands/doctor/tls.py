@@ -1,4 +1,4 @@
-"""The check of HTTPS: the certificate, its renewal, and the port for it."""
+"""Doctor checks for HTTPS: the certificate, its renewal and the port."""
 
 import ssl
 import time
@@ -20,7 +20,6 @@ from hearth.util.addresses import wildcard_host
 from hearth.util.tcp_ports import check_port
 
 EXPIRY_WARNING_DAYS = 14
-"""How many days before its end a certificate causes a warning."""
 
 _DAY_S = 86_400
 
@@ -51,7 +50,7 @@ def _https_hint(config: Config) -> str:
 
 
 def _check_issued(config: Config, wall: float) -> list[Finding]:
-    """Check a certificate that the server gets by itself."""
+    """Check an automatically issued certificate."""
     data, names = config.server.data, ", ".join(config.tls.names)
     try:
         certificate = x509.load_pem_x509_certificate((data / ISSUED_CERT_FILE).read_bytes())
@@ -85,8 +84,7 @@ def _check_issued(config: Config, wall: float) -> list[Finding]:
 
 
 def check_certificate(config: Config, now_s: float) -> list[Finding]:
-    """Check the certificate: browsers give microphones only to https, and bots connect
-    only by TLS."""
+    """Check a configured certificate. Microphone access and bot voice both require TLS."""
     public = config.http.public_url
     if config.tls.certificate is None:
         if public is not None and public.startswith("https://"):
@@ -146,7 +144,7 @@ def _is_trusted(chain: Sequence[x509.Certificate]) -> bool:
     """Return whether this system trusts the issuer of the certificate."""
     authorities = ssl.create_default_context().get_ca_certs(binary_form=True)
     with warnings.catch_warnings():
-        # Some certificates of the system break today's rules.
+        # Some system roots trigger deprecation warnings.
         warnings.simplefilter("ignore")
         known = {x509.load_der_x509_certificate(authority).subject for authority in authorities}
     return chain[-1].issuer in known

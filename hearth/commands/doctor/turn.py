@@ -1,4 +1,4 @@
-"""The checks of `hearth doctor` for relays (TURN). Each relay is used as a browser would use it."""
+"""Doctor checks for TURN relays, which use each relay as a browser would."""
 
 import asyncio
 from collections.abc import Collection, Sequence
@@ -45,7 +45,7 @@ def probe_relays(config: Config, routes: Sequence[MediaRoute], wall: float) -> l
 def check_relays(
     checks: Sequence[RelayCheck], routes: Sequence[MediaRoute], own: Collection[str]
 ) -> list[Finding]:
-    """Report the tests. `own` are the addresses of this machine."""
+    """Turn probe results into findings. `own` are this machine's addresses."""
     findings: list[Finding] = []
     for check in checks:
         findings.append(_evaluate(check, routes, own))
@@ -116,7 +116,7 @@ def _report_unreachable(
     port = f"{endpoint.protocol.upper()} port {endpoint.port}"
     remedy = f"Check that coturn runs (systemctl status coturn) and that {port} is open."
     if reason == "no answer came" and endpoint.host not in own:
-        # Some routers do not forward connections from the inside.
+        # Some routers do not support hairpin NAT.
         remedy += " Also open /voice-check of this server in another network."
         return Finding("relay", "warning", text, remedy)
     return Finding("relay", "trouble", text, remedy)

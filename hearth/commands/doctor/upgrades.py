@@ -1,4 +1,4 @@
-"""The checks of `hearth doctor` for versions: program, data, the way back, and newer releases."""
+"""Doctor checks for updates, pending migrations and rollback options."""
 
 import asyncio
 
@@ -21,7 +21,7 @@ _SUBJECT = "versions"
 
 
 def check_versions(config: Config) -> list[Finding]:
-    """Check that this program fits the data, and whether there is a newer one."""
+    """Check that this version can open the data, and whether an update is available."""
     return [_check_release(config), *_check_data(config), *_check_leftovers(config)]
 
 

@@ -1,4 +1,4 @@
-"""The findings of `hearth doctor counters`, in plain words."""
+"""Doctor checks for Valkey or Redis: `hearth doctor counters`."""
 
 from hearth.commands.doctor.findings import Finding
 from hearth.core.ports.errors import StorageOpenError, StorageUnreachableError

@@ -1,4 +1,4 @@
-"""The findings of `hearth doctor` about the ways to the media server."""
+"""Doctor checks for the routes to the media server."""
 
 import asyncio
 import socket
@@ -17,7 +17,7 @@ from hearth.util.hosts import is_private, loopback_address
 
 
 def check_voice(config: Config) -> list[Finding]:
-    """Test each way to the running server. Without one, check that the UDP port is free."""
+    """Probe each media route. If the server is stopped, check that the UDP port is free."""
     report = query_server(config, "report_voice")
     if report is not None:
         return [*check_connectivity(config, report), *check_endpoint(config)]
@@ -28,7 +28,7 @@ def check_voice(config: Config) -> list[Finding]:
 
 
 def check_connectivity(config: Config, report: dict[str, Any]) -> list[Finding]:
-    """Test the ways in the reply of `report_voice`, also through the relays."""
+    """Probe the routes from `report_voice`, both directly and through the relays."""
     if report["fault"]:
         remedy = (
             "Stop the program that uses the port, or set udp in [voice] to a free one and open it."
@@ -131,7 +131,7 @@ def check_endpoint(config: Config) -> list[Finding]:
 
 
 def probe_routes(routes: Sequence[MediaRoute]) -> list[tuple[MediaRoute, float | str]]:
-    """Test each way, and return its milliseconds or the reason why it failed."""
+    """Probe each route, and return its latency in milliseconds or the reason that it failed."""
     from hearth.sfu.transport.probe import probe_route
 
     async def probe(route: MediaRoute) -> float | str:
@@ -149,7 +149,7 @@ def probe_routes(routes: Sequence[MediaRoute]) -> list[tuple[MediaRoute, float |
 def check_routes(
     results: Sequence[tuple[MediaRoute, float | str]], own: Collection[str]
 ) -> list[Finding]:
-    """Report the tests of all ways."""
+    """Turn probe results into findings."""
     findings: list[Finding] = []
     for route, result in results:
         if not isinstance(result, str):
@@ -180,7 +180,7 @@ def check_routes(
 
 
 def format_route(route: MediaRoute) -> str:
-    """Return a way to the media server as text."""
+    """Format a route, such as `UDP 192.0.2.1:8080`."""
     host = f"[{route.host}]" if ":" in route.host else route.host
     return f"{route.protocol.upper()} {host}:{route.port}"
 

@@ -30,9 +30,9 @@ def files() -> None:
 @click.option("--data", help="Data directory of the server. Default: ./data.")
 @click.option("--without-damaged", is_flag=True, help="Skip damaged files, and list them.")
 def copy(to: str, config: Path | None, data: str | None, without_damaged: bool) -> None:
-    """Copy all files to another place, and compare every copy with its hash.
+    """Copy all files to another backend, and verify each copy by its hash.
 
-    The server can run meanwhile. Then change its settings and restart it: it copies the rest.
+    The server can keep running. Afterward, update its settings and restart it to copy the rest.
     """
     # Only this command needs these modules.
     import asyncio
@@ -51,7 +51,7 @@ def copy(to: str, config: Path | None, data: str | None, without_damaged: bool) 
         with suppress(AlreadyRunningError):
             stack.callback(os.close, lock_directory(folder))
             is_stopped = True
-        # In this order, because a running server writes down its new place before its move ends.
+        # Read in this order: a running server records its new backend before it ends the transfer.
         transfer, known = get_active_transfer(folder), read_bucket_claim(folder)
         current = DISK if known is None else known.place
         if transfer is not None and ((current := transfer.other(to)) is None or not is_stopped):
@@ -114,7 +114,7 @@ def _print_result(result: "FileCopyResult", current: str, to: str, without_damag
 
 
 async def _prepare(config: Config, current: str, to: str) -> str:
-    """Let the running server continue with the new place, if it can. Return what to do next."""
+    """Prepare a live switch to the new backend, if possible. Return the next step."""
     from hearth.server.storage.files import get_bucket_location
     from hearth.store.files.bucket import S3Bucket
     from hearth.store.files.bucket_claim import (
@@ -165,7 +165,7 @@ async def _finish(config: Config, to: str) -> None:
         if (known := read_bucket_claim(data)) is not None:
             deactivate_bucket_claim(
                 data
-            )  # First, so that the bucket never counts alone after a move.
+            )  # First, so that a crash never leaves the bucket as the only backend.
         end_transfer(data)
         delete_bucket_claims(data)
         if known is not None:

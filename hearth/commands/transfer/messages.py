@@ -29,9 +29,9 @@ def messages() -> None:
 @click.option("--config", type=click.Path(path_type=Path), help="Config file (TOML).")
 @click.option("--data", help="Data directory of the server. Default: ./data.")
 def copy(to: str, config: Path | None, data: str | None) -> None:
-    """Copy all messages to another place, and compare both by hash. Stop the server first.
+    """Copy all messages to another backend, and verify them by hash. Stop the server first.
 
-    An interrupted copy continues when the command is run again.
+    Run the command again to resume an interrupted copy.
     """
     # Only this command needs these modules.
     from hearth.store.lock import lock_directory

@@ -1,4 +1,4 @@
-"""`hearth move`: moves a server between two settings files, such as from its disk to a cluster."""
+"""`hearth move`: transfers a server's data to the backends of another config file."""
 
 import os
 import time
@@ -28,10 +28,10 @@ _STORAGE_ENV_VARS = "HEARTH_STORAGE_METADATA", "HEARTH_STORAGE_MESSAGES", "HEART
 @click.option("--data", help="Data directory of the server, if the files do not name it.")
 @click.option("--without-damaged", is_flag=True, help="Skip damaged files, and list them.")
 def move(config: Path | None, later: Path, data: str | None, without_damaged: bool) -> None:
-    """Move metadata, messages and files to the places in other settings, and compare both sides.
+    """Move metadata, messages and files to the backends of another config file.
 
-    While the server runs, the command copies messages and files. Then stop the server and run the
-    command again, which copies the rest. It can be interrupted, and continues.
+    While the server is running, this copies messages and files. Then stop the server and run the
+    command again to copy the rest and verify both sides. An interrupted move can be resumed.
     """
     # Only this command needs these modules.
     from hearth.commands.transfer.steps import ProgressLine, StorageTransfer
@@ -101,7 +101,7 @@ def move(config: Path | None, later: Path, data: str | None, without_damaged: bo
 def _validate(
     current: Config, later: Config, before: "StorageLayout", after: "StorageLayout"
 ) -> None:
-    """Exit if these two settings cannot be the two sides of a move."""
+    """Exit unless the two configurations describe a valid transfer."""
     if current.server.data.resolve() != later.server.data.resolve():
         raise click.ClickException(
             f"The data directory is {current.server.data} before the move and {later.server.data}"
@@ -123,7 +123,7 @@ def _validate(
 
 
 def _print_comparison(comparisons: "list[TransferComparison]") -> None:
-    """Print the hash of each thing on both sides. Exit if they differ."""
+    """Print the source and target hashes. Exit if they differ."""
     width = max(len(row.name) for row in comparisons)
     click.echo(f"{'':<{width}}  {'count':>9}  hash before       hash after")
     for row in comparisons:
@@ -135,7 +135,7 @@ def _print_comparison(comparisons: "list[TransferComparison]") -> None:
 
 
 def _switch(folder: Path) -> None:
-    """Let the server use the new places from now on, and say what to do."""
+    """Switch to the new backends, and print the next steps."""
     from hearth.store.transfer.state import PRE_TRANSFER_DIR, switch_stores
 
     moved = switch_stores(folder, time.strftime("%Y-%m-%d"))

@@ -28,11 +28,10 @@ if TYPE_CHECKING:
     from hearth.store.transfer.messages import LogTransfer
 
 _PROGRESS_INTERVAL_S = 0.2
-"""Seconds between two updates of the progress."""
 
 
 class TransferComparison(Struct, frozen=True):
-    """How many things of one kind there are, and their hash before and after the move."""
+    """The count of one kind of data, and its hash at the source and at the target."""
 
     name: str
     count: int
@@ -41,7 +40,7 @@ class TransferComparison(Struct, frozen=True):
 
 
 class ProgressLine:
-    """A line on the terminal with the present step and the time that it still needs."""
+    """A terminal line with the current step and its estimated time remaining."""
 
     def __init__(self) -> None:
         self._step = ""
@@ -69,7 +68,7 @@ class ProgressLine:
 
 
 class StorageTransfer:
-    """A move of some parts of a server: `metadata`, `messages`, `files`."""
+    """A transfer of any of the stores `metadata`, `messages` and `files`."""
 
     def __init__(
         self,
@@ -108,10 +107,7 @@ class StorageTransfer:
             asyncio.run(self._copy_files())
 
     def complete(self) -> list[TransferComparison]:
-        """Copy everything that is missing, and return what both sides have.
-
-        The server is stopped. Raises the errors of `copy`.
-        """
+        """Copy the rest while the server is stopped, and compare both sides. Raises like `copy`."""
         self._prepare()
         with ExitStack() as stack:
             database_lock = None
@@ -167,7 +163,7 @@ class StorageTransfer:
     # Messages
 
     def _open_log_transfer(self) -> "LogTransfer":
-        """Return the copy of the message log, which the caller closes."""
+        """Open the message log transfer. The caller closes it."""
         require_driver()
         from hearth.store.transfer.messages import LogTransfer, TargetKeyspace
 
@@ -257,7 +253,7 @@ class StorageTransfer:
         return DISK if known is None else known.place
 
     async def _claim_bucket(self) -> None:
-        """Become the owner of the new bucket. Raises `StorageOpenError` if another server is it."""
+        """Claim the new bucket. Raises `StorageOpenError` if another server has claimed it."""
         from hearth.store.files.bucket import S3Bucket
         from hearth.store.files.bucket_claim import (
             CLAIM_KEY,
@@ -287,7 +283,7 @@ class StorageTransfer:
                     " or prefix in files in section [storage] of the new settings. If that server"
                     f" is gone, delete the object {CLAIM_KEY} there."
                 )
-            # A bucket that is ours keeps its owner, because this move may never be completed.
+            # Keep our existing claim, because this transfer may never be completed.
             claim = (
                 new_bucket_claim(self._target.files)
                 if owner is None
@@ -300,7 +296,7 @@ class StorageTransfer:
             raise StorageOpenError(f"{fault.text} {fault.todo}") from error
 
     def _open_endpoints(self) -> "tuple[TransferEndpoint, TransferEndpoint]":
-        """Return the present place of files, and the new one."""
+        """Return the source and the target for files."""
         from hearth.store.files.bucket import S3Bucket
         from hearth.store.files.disk import DiskBlobStore
         from hearth.store.transfer.files import DiskEndpoint, S3Endpoint
@@ -338,7 +334,7 @@ class StorageTransfer:
             )
 
     async def _compare_files(self) -> TransferComparison:
-        """Compare which files both places have. Each was compared with its own hash before."""
+        """Compare both file listings. The contents were verified during the copy."""
         from hearth.store.files.scrub import HASH_PREFIXES
 
         source, target = self._open_endpoints()

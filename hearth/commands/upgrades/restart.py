@@ -1,4 +1,4 @@
-"""Tells a running server to continue as the new executable, and waits until it does."""
+"""Signals a running server to re-execute as the new version, and waits until it has."""
 
 import os
 import socket
@@ -14,7 +14,7 @@ from hearth.server.upgrades.installation import EXECUTABLE_ENV
 from hearth.server.upgrades.restart import RESTART_SIGNAL
 
 SHUTDOWN_TIMEOUT_S = 180.0
-"""Time for the old version to give up the admin socket. The new one may then take any time."""
+"""Timeout for the old version to release the admin socket. The new one has no limit."""
 
 POLL_INTERVAL_S = 0.05
 
@@ -39,7 +39,7 @@ def restart_server(data: Path, program: Path) -> None:
         click.echo(f"The server was not started from {program}. Restart it with this file.")
         return
     parent = _parent_pid(old.pid)
-    # Workers are forks of their launcher, which is the process that stays.
+    # Workers are forks of the supervisor, which is the process that keeps its PID.
     main = parent if _read_proc(parent, "cmdline") == _read_proc(old.pid, "cmdline") else old.pid
     click.echo("The server restarts. If its data need a migration, it makes a snapshot first.")
     os.kill(old.pid, RESTART_SIGNAL)

@@ -1,4 +1,4 @@
-"""`hearth rollback`: returns to the program and the data from before the last upgrade."""
+"""`hearth rollback`: reverts the executable and the data to before the last upgrade."""
 
 import os
 from contextlib import ExitStack
@@ -30,7 +30,7 @@ _SECURITY_SUBJECTS = (
     "webhooks",
     "limits of commands",
 )
-"""Changes that may have locked somebody out."""
+"""Undoing changes to these can restore access that was revoked."""
 
 
 @click.command()

@@ -14,10 +14,9 @@ from hearth.core.operator.versions import VERSION_PATTERN, version_key
 from hearth.util.text import escape_and_indent
 
 PREFLIGHT_TIMEOUT_S = 120.0
-"""Time for the new program to unpack itself and answer."""
+"""Timeout for the new executable to unpack itself and respond."""
 
 _MAX_SIGNATURE_BYTES = 16 << 10
-"""Bytes of a signature file that are read."""
 
 
 @click.command()

@@ -1,4 +1,4 @@
-"""The contents of a backup, and the port by which a server backs up its own data."""
+"""The backup manifest, and the port that backs up a running server."""
 
 from typing import Protocol
 
@@ -12,22 +12,22 @@ MANIFEST_FILE, CHECKSUM_FILE = "manifest.json", "manifest.sha256"
 
 METADATA_FILE, MESSAGES_FILE, KEY_FILE = "metadata.db", "messages/data.mdb", "key"
 BLOBS_DIR, BLOB_LIST_FILE = "blobs", "blobs.list"
-"""The folder of people's files, and their list: a hash and a size in each line, by hash."""
+"""The directory of uploaded files, and their index: sorted lines of hash and size."""
 
 
 class BackupError(Exception):
-    """No backup was made, and nothing is left of it. The text is for the operator."""
+    """The backup failed, and nothing was left behind. The message is for the operator."""
 
 
 class FileDigest(Struct, frozen=True):
-    """A file of a backup: its size in bytes and its SHA-256 in hexadecimal."""
+    """A file's size in bytes and its hexadecimal SHA-256."""
 
     size: int
     sha256: str
 
 
 class BackupCounts(Struct, frozen=True):
-    """The number of each thing in a backup. `blobs` are images and attachments."""
+    """Object counts of a backup. `blobs` are images and attachments."""
 
     messages: int
     channels: int
@@ -38,17 +38,16 @@ class BackupCounts(Struct, frozen=True):
 
 
 class BackupManifest(Struct, frozen=True, kw_only=True):
-    """The contents of a backup.
+    """Describes the contents of a backup.
 
-    `version` is the Hearth that made it, `schema` the migrations of its metadata, and `files` all
-    files but the blobs, whose names are their SHA-256.
+    `version` is the Hearth version that created it, and `schema` lists the applied migrations.
+    `files` covers everything except blobs, which are named by their SHA-256.
 
-    `lost` are blobs that were gone or damaged before. `replaced` were so too, and came from the
-    earlier backup. Messages are named as `CHANNEL/MESSAGE`: `damaged_messages` were copied with
-    their damage, and `replaced_messages` are as the earlier backup had them.
+    `lost` blobs were already missing or corrupt, and `replaced` ones were recovered from the
+    previous backup. Likewise, `damaged_messages` were copied as they are, and `replaced_messages`
+    were recovered. Messages are identified as `CHANNEL/MESSAGE`.
 
-    `bucket` is the place of all blobs, such as `s3://bucket/prefix`, if the backup has only their
-    list.
+    If the backup only lists its blobs, `bucket` says where they are, such as `s3://bucket/prefix`.
     """
 
     format: int
@@ -70,9 +69,9 @@ class BackupWriter(Protocol):
     async def create(self, directory: str, previous: str | None) -> tuple[BackupManifest, float]:
         """Write a backup to the new `directory`.
 
-        Return its manifest, and for how many milliseconds writing stopped. `previous` is an earlier
-        backup, from which files are linked and damage is repaired. The caller must keep files from
-        being deleted meanwhile. Raises `BackupError`.
+        Return its manifest and the length of the write pause in milliseconds. `previous` is an
+        earlier backup to hard-link files and repair corruption from. The caller must prevent blob
+        deletion until this returns. Raises `BackupError`.
         """
         ...
 

@@ -1,4 +1,4 @@
-"""The records of scheduled backups, and the rule that thins them by age."""
+"""Records of scheduled backups, and their retention policy."""
 
 from collections.abc import Callable, Hashable, Sequence
 from datetime import datetime, timedelta
@@ -12,14 +12,14 @@ RECORD_FORMAT = 1
 
 
 class BackupRecord(Struct, frozen=True, kw_only=True):
-    """The facts about a complete backup that can be read without the private key.
+    """Unencrypted metadata about a complete backup.
 
-    `name` is a date and a number, such as `2026-12-25.17`. The number counts the backups of a
-    place, so their order does not depend on a clock. `archive` is the encrypted file with
-    everything but people's files, and `needs` the list of those.
+    `name` is a date and a sequence number, such as `2026-12-25.17`. The number orders the backups
+    independently of the clock. `archive` is the encrypted file with everything except uploads, and
+    `needs` is the list of uploads.
 
-    `damaged` counts files and messages that were damaged on the server already. `faults` is what a
-    test restore at `tested_at` found, and `archive_damaged` what a later comparison found.
+    `damaged` counts files and messages that were already corrupt on the server. `faults` come from
+    the test restore at `tested_at`, and `archive_damaged` from a later checksum verification.
     """
 
     format: int = RECORD_FORMAT
@@ -38,17 +38,17 @@ class BackupRecord(Struct, frozen=True, kw_only=True):
 
     @property
     def is_intact(self) -> bool:
-        """Whether no fault of this backup is known."""
+        """Whether the backup has no known problems."""
         return not self.faults and not self.archive_damaged
 
     @property
     def is_verified(self) -> bool:
-        """Whether a test restore of this backup found no fault."""
+        """Whether the backup has passed a test restore."""
         return self.tested_at is not None and self.is_intact
 
 
 class RetentionPolicy(Struct, frozen=True):
-    """For how many days, weeks and months one backup each is kept."""
+    """How many daily, weekly and monthly backups to keep."""
 
     days: int
     weeks: int
@@ -61,10 +61,10 @@ def parse_backup_number(name: str) -> int:
 
 
 def find_expired(records: Sequence[BackupRecord], policy: RetentionPolicy) -> list[BackupRecord]:
-    """Return the backups that can be deleted, the newest first.
+    """Return the backups that can be deleted, newest first.
 
-    Only days, weeks and months that have a backup count. A long pause or a jump of the clock
-    therefore deletes no more than a normal night.
+    Only periods that have a backup count, so long downtime or a clock jump deletes no more than a
+    normal run.
     """
     newest_first = sorted(
         records, key=lambda record: parse_backup_number(record.name), reverse=True

@@ -1,4 +1,4 @@
-"""The port by which a server sends an encrypted backup to the place in its settings."""
+"""The port for scheduled, encrypted backups."""
 
 from typing import Protocol
 
@@ -10,18 +10,17 @@ from hearth.core.operator.maintenance import BackupsState
 
 
 class BackupProblem(Struct, frozen=True):
-    """A sentence about a problem of backups, and one about what to do. Neither has secrets."""
+    """A backup problem and its remedy. Neither contains secrets."""
 
     text: str
     remedy: str
 
 
 class BackupReport(Struct, kw_only=True):
-    """The result of one run: backup, test restore and thinning.
+    """The result of one run: backup, test restore and pruning, each with its own problem field.
 
-    `backup` is None if none was made. `sent_files` and `sent_bytes` count what the place did not
-    have yet, and `removed` names the backups that were thinned out. `kept` are those that remain.
-    Each of the three steps has a field for its trouble.
+    `backup` is None if none was created. `sent_files` and `sent_bytes` count new uploads. `removed`
+    names the pruned backups, and `kept` are the remaining ones.
     """
 
     backup: BackupRecord | None = None
@@ -42,15 +41,15 @@ class BackupSchedule(Protocol):
     """Where the backups go, as in the settings."""
 
     async def run(self, *, test: bool, take_over: bool) -> BackupReport:
-        """Make a backup now, and raise or clear the alerts about backups.
+        """Create a backup now, and update the backup alerts.
 
-        `test` restores it for a test even if none is due. `take_over` uses the place although an
-        earlier copy of this server did, or although its backups are gone.
+        `test` forces a test restore. `take_over` claims the destination even if an earlier copy of
+        this server has used it, or its backups are gone.
         """
         ...
 
     def state(self) -> BackupsState:
-        """Return what the server knows of its backups, without a look at their place."""
+        """Return the last known state, without contacting the destination."""
         ...
 
     async def close(self) -> None:

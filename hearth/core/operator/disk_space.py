@@ -1,10 +1,10 @@
-"""Decides when the free space of a disk is worth a warning."""
+"""The threshold for low disk space warnings."""
 
 MARGIN_BYTES = 1 << 30
 """Free space above the reserve below which a disk is nearly full."""
 
 MARGIN_FRACTION = 0.05
-"""The same for small disks, as a part of their size."""
+"""The margin for small disks, as a fraction of their size."""
 
 
 def low_space_threshold(total_bytes: int, reserve_bytes: int) -> int:

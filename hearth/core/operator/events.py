@@ -1,4 +1,4 @@
-"""Events that only operators of the server get. Discord has none of them."""
+"""Gateway events for operators only. Discord has no equivalent."""
 
 from typing import Any
 

@@ -12,7 +12,7 @@ QUEUED, RUNNING, FAILED, COMPLETED = range(4)
 """The values of `Harvest.status`. They are stored, so never change them. RUNNING is not stored."""
 
 EXPORT_TTL_MS = 7 * 24 * 3_600_000
-"""Time for which the file of an export is kept: a week."""
+"""How long an export file is kept."""
 
 
 @wire_name("Harvest")
@@ -68,7 +68,7 @@ def harvest_object(harvest: Harvest) -> HarvestObject:
     )
 
 
-# Exports of guilds
+# Guild exports
 
 
 @wire_name("GuildExport")

@@ -23,7 +23,7 @@ class StoredSettings(Struct, frozen=True, gc=False, kw_only=True):
 
 
 class SettingInfo(Struct, kw_only=True):
-    """A setting. Of a `secret` one, `value` only says whether it is set."""
+    """One setting. For a `secret`, `value` only says whether it is set."""
 
     value: Any
     default: Any
@@ -33,7 +33,7 @@ class SettingInfo(Struct, kw_only=True):
     stored: bool
     """Whether the console has a value for it."""
     at_start: bool
-    """Whether a change counts from the next start on."""
+    """Whether a change requires a restart."""
     fault: str | None
     """Why the stored value is not used."""
 
@@ -46,10 +46,10 @@ class SettingList(Struct):
 
 @wire_name("Figures")
 class StatisticsSample(Struct, frozen=True, gc=False, kw_only=True):
-    """The figures of the `step_s` seconds from `at_s` on, of which `minutes` were measured.
+    """Statistics for the `step_s` seconds from `at_s`, of which `minutes` were measured.
 
-    `messages` and `busy_permille` are sums over these minutes, `free_bytes` is their least value,
-    and the others are their greatest. A later period replaces the row with the same `slot`.
+    `messages` and `busy_permille` are sums, `free_bytes` is the minimum, and the others are
+    maximums. A later period overwrites the row with the same `slot`.
     """
 
     step_s: int = 0
@@ -60,7 +60,7 @@ class StatisticsSample(Struct, frozen=True, gc=False, kw_only=True):
     messages: int
     in_voice: int
     busy_permille: int
-    """Use of the processor, in thousandths of one core."""
+    """CPU usage, in thousandths of a core."""
     memory_bytes: int
     free_bytes: int
     lag_ms: int
@@ -74,19 +74,19 @@ class TaskFinding(Struct, frozen=True):
     text: str
     todo: str = ""
     take_over: TakeoverReason | UnsetType = UNSET
-    """The reason why backups wait for a take-over of their place, if they do."""
+    """Set if backups are blocked until the destination is taken over."""
     advice: str | UnsetType = UNSET
-    """For checks: a fixed name of `todo`. It is empty unless the advice has a button of its own."""
+    """A stable identifier for a check's `todo`. Empty unless the console has a button for it."""
 
 
 class MaintenanceTask(Struct, kw_only=True):
-    """The last run of some long work. It still runs while `ended_at` is None."""
+    """The latest run of a background task. It is running while `ended_at` is None."""
 
     started_at: str
     ended_at: str | None = None
     findings: list[TaskFinding] = []
     value: Any = None
-    """The result of the command that does the same, if the findings cannot tell it."""
+    """The equivalent command's result, if findings cannot express it."""
 
 
 class BackupsState(Struct, kw_only=True):
@@ -111,10 +111,10 @@ class CertificateState(Struct, kw_only=True):
 
 
 class UpdatesState(Struct, kw_only=True):
-    """Newer versions, and the way back from the last upgrade."""
+    """Available updates, and whether the last upgrade can be rolled back."""
 
     looks: bool
-    """Whether the server has an address at which it looks for releases."""
+    """Whether update checks are on."""
     suggested_url: str | None = None
     """The release page of this build."""
     looked_at: str | None = None
@@ -139,9 +139,9 @@ RecoveryStep = Literal[
 class RecoveryForm(Struct):
     """A step of a restore or a rollback.
 
-    `key` is the private key of `backup`. `place` has the settings of a place that is only read, by
-    `section.key`. Without them, the step reads the server's own place. `restore` names the
-    `preparation` that the operator has seen, and `rollback` the `version` to return to.
+    `key` is the private key for `backup`. `place` holds the settings of a destination to read from,
+    by `section.key`, and defaults to the server's own. A `restore` confirms the `preparation` that
+    the operator has seen, and a `rollback` the `version` to return to.
     """
 
     step: RecoveryStep
@@ -164,7 +164,7 @@ class PreparedRestore(Struct, kw_only=True):
     damaged_messages: int
     other_server: bool
     new_place: bool
-    """Whether the place of the backup becomes that of the server, which has none."""
+    """Whether the server, which has no destination, adopts that of the backup."""
     returning: int = 0
     authors_return: bool = False
     """Whether erased imported authors come back, or objections to imports are lost."""
@@ -182,13 +182,13 @@ class RecoveryResult(Struct, kw_only=True):
     log_lost: bool
     """Whether the newer entries of the operator log could not be carried over."""
     returned_count: int = 0
-    """The number of deleted accounts that are back. `returned` names only the first ones."""
+    """The total number of revived accounts. `returned` is truncated."""
     settings_lost: bool = False
-    """Whether the newer settings of backups could not be carried over, so that backups wait."""
+    """Whether backups are paused because their newer settings could not be carried over."""
 
 
 class RecoveryState(Struct, kw_only=True):
-    """Restores. `obstacle` says why the console cannot, and `kept` are folders with older data."""
+    """Restore status. `obstacle` says why none is possible, and `kept` lists replaced data."""
 
     obstacle: str | None
     prepared: PreparedRestore | None
@@ -197,7 +197,7 @@ class RecoveryState(Struct, kw_only=True):
 
 
 class MaintenanceState(Struct, kw_only=True):
-    """The facts that only the running server knows. `waiting` are settings for the next start."""
+    """The state of the running server. `waiting` lists the settings that need a restart."""
 
     started_at: str
     cluster: bool

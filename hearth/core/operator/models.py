@@ -7,12 +7,12 @@ from hearth.core.serialization import timestamp
 from hearth.core.wire_names import wire_name
 
 UNKNOWN_UID = (1 << 32) - 1
-"""The system user of a call whose caller is unknown."""
+"""The Unix UID that is recorded for an unknown caller."""
 
 
 @wire_name("OperatorEntry")
 class OperatorLogEntry(Struct, frozen=True, gc=False, kw_only=True):
-    """One access by an operator. `uid` is the user of the operating system, for commands."""
+    """One operator action. For CLI calls, `uid` is the caller's Unix UID."""
 
     id: int
     at_ms: int
@@ -22,7 +22,7 @@ class OperatorLogEntry(Struct, frozen=True, gc=False, kw_only=True):
     person_id: int = 0
     """The operator who used the console, or 0 for a command."""
     summary: str = ""
-    """The request in English. People stand in it as `<@ID>`, so deleted accounts leave no name."""
+    """The request in English. Users appear as `<@ID>`, so deleted accounts leave no name."""
     refused: bool = False
     """Whether the request ended with an error."""
 
@@ -40,7 +40,7 @@ class Alert(Struct, frozen=True, gc=False, kw_only=True):
 
 
 class AlertText(Struct, frozen=True, gc=False):
-    """The words of an alert: what happened, and what to do."""
+    """What happened, and what to do about it."""
 
     text: str
     remedy: str
@@ -54,11 +54,11 @@ class AlertObject(Struct, frozen=True, gc=False):
     remedy: str
     since: str
     take_over: TakeoverReason | None = None
-    """The reason why backups wait for a take-over of their place, if they do."""
+    """Set if backups are blocked until the destination is taken over."""
 
 
 def alert_object(alert: Alert) -> AlertObject:
-    """Return an alert that is not cleared, as operators get it."""
+    """Return the API representation of an active alert."""
     since = timestamp(alert.raised_at_ms or 0)
     return AlertObject(
         alert.key, alert.text, alert.remedy, since, get_takeover_reason(alert.remedy)

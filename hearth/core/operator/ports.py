@@ -1,4 +1,4 @@
-"""Counts and lists for the operator: a part of the `MetadataStore` port."""
+"""Ports for operator features: queries, stored settings, maintenance and export files."""
 
 from collections.abc import AsyncIterator, Mapping
 from typing import Any, Literal, Protocol
@@ -20,7 +20,7 @@ from hearth.core.operator.models import Alert, OperatorLogEntry
 
 
 class ServerTotals(Struct, frozen=True):
-    """The number of everything. `file_bytes` counts a shared file once per attachment."""
+    """Server-wide counts. `file_bytes` counts a shared file once per attachment."""
 
     users: int
     bots: int
@@ -34,7 +34,7 @@ class ServerTotals(Struct, frozen=True):
 
 
 class AccountListRow(Struct, frozen=True, gc=False):
-    """A user in a list. `disabled` is one of the states in `models.accounts`."""
+    """A user in a list. `disabled` has the values of `Account.disabled`."""
 
     id: int
     username: str
@@ -67,7 +67,7 @@ class OperatorStore(Protocol):
     """Counts, lists and the operator log."""
 
     async def totals(self) -> ServerTotals:
-        """Return the number of everything."""
+        """Return server-wide counts."""
         ...
 
     async def accounts_after(self, after: int, limit: int, *, bots: bool) -> list[AccountListRow]:
@@ -79,7 +79,7 @@ class OperatorStore(Protocol):
         ...
 
     async def operator_log(self, limit: int) -> list[OperatorLogEntry]:
-        """Return up to `limit` entries about what operators looked at, the newest first."""
+        """Return up to `limit` operator log entries, newest first."""
         ...
 
     async def operator_entry(self, id: int) -> OperatorLogEntry | None:
@@ -96,7 +96,7 @@ class OperatorStore(Protocol):
 
 
 AccountFilter = Literal["all", "operators", "disabled", "deleted"]
-"""`all` leaves deleted accounts out. `disabled` includes accounts that their people disabled."""
+"""`all` excludes deleted accounts. `disabled` includes self-disabled ones."""
 
 
 class AccountSearch(Struct, frozen=True, kw_only=True):
@@ -113,7 +113,7 @@ class AccountSearch(Struct, frozen=True, kw_only=True):
 
 
 class AccountSearchRow(Struct, frozen=True, gc=False):
-    """An account in the console's list. `day` is its last `Visit`, and `owner_id` that of a bot."""
+    """An account in the console's list. `day` is its last visit. Only bots have an `owner_id`."""
 
     id: int
     username: str
@@ -134,7 +134,7 @@ class InviteSearchRow(Struct, frozen=True, gc=False):
 
 
 class ConsoleStore(Protocol):
-    """Searches over the whole server. Imported authors are no accounts here."""
+    """Server-wide searches. Imported authors do not count as accounts."""
 
     async def find_accounts(self, search: AccountSearch, limit: int) -> list[AccountSearchRow]:
         """Return up to `limit` accounts, the newest first."""
@@ -171,7 +171,7 @@ MaintenanceTaskName = Literal["doctor", "voice", "mail", "renew", "look", "upgra
 
 
 class MaintenanceStore(Protocol):
-    """Reads of the directory."""
+    """Queries for the stored settings and statistics."""
 
     async def stored_settings(self) -> StoredSettings | None:
         """Return the settings of the console, or None if none were ever changed."""
@@ -198,20 +198,20 @@ class ServerSettings(Protocol):
 
 
 class Maintenance(Protocol):
-    """The running server, in the process of its owner."""
+    """Maintenance of the running server. Only the leader implements this port."""
 
     async def state(self) -> MaintenanceState:
-        """Return the state. This asks no other server."""
+        """Return the current state, without any network request."""
         ...
 
     async def statistics(
         self, step_s: int
     ) -> tuple[StatisticsSample | None, list[StatisticsSample]]:
-        """Return the figures of now, if all workers answer, and those of the past, by time."""
+        """Return the current sample (None if a worker does not respond) and the history."""
         ...
 
     async def run(self, task: MaintenanceTaskName, address: str) -> list[TaskFinding]:
-        """Do some long work. `address` gets the test email."""
+        """Run a long task. `address` is the recipient of the test email."""
         ...
 
     async def recover(

@@ -1,4 +1,4 @@
-"""The lines that put Hearth behind a web server which has port 443 already."""
+"""Configuration templates for reverse proxies that already own port 443."""
 
 from string import Template
 
@@ -107,7 +107,7 @@ _PROXY_BY_PROCESS = {
 
 
 def render_proxy_configs(host: str, port: int) -> dict[str, str]:
-    """Return the settings of each proxy for a valid host name, with Hearth on this local port."""
+    """Return each proxy's configuration for a validated host name and Hearth's local port."""
     return {
         name: Template(text).substitute(host=host, port=port) for name, text in _TEMPLATES.items()
     }

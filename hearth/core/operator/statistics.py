@@ -1,4 +1,4 @@
-"""The periods for which Hearth keeps its figures, and how a minute joins each of them."""
+"""Round-robin storage of server statistics at three resolutions."""
 
 from collections.abc import Mapping
 from typing import Literal
@@ -10,10 +10,10 @@ from hearth.core.operator.maintenance import StatisticsSample
 StatisticsSpan = Literal["hour", "day", "month"]
 
 STEP_SECONDS: Mapping[StatisticsSpan, int] = {"hour": 60, "day": 600, "month": 14_400}
-"""Seconds that one point of each graph stands for."""
+"""Seconds per data point, by time span."""
 
 SLOT_COUNTS = {60: 60, 600: 144, 14_400: 180}
-"""Number of points that are kept, by their seconds."""
+"""Number of data points to keep, by resolution in seconds."""
 
 
 def oldest_period_start(step_s: int, wall: float) -> int:
@@ -22,7 +22,7 @@ def oldest_period_start(step_s: int, wall: float) -> int:
 
 
 class StatisticsHistory:
-    """All figures in memory. Each period takes the slot of the oldest one, so nothing grows."""
+    """The samples in memory. Each period overwrites the oldest one, so the size is fixed."""
 
     def __init__(self) -> None:
         self.rows: dict[tuple[int, int], StatisticsSample] = {}

@@ -1,4 +1,4 @@
-"""The stored form of the console's settings: one sealed JSON object, by `section.key`."""
+"""Encrypts the console's settings as one JSON object, keyed by `section.key`."""
 
 from collections.abc import Mapping
 from typing import Any
@@ -11,11 +11,11 @@ _PURPOSE = "settings"
 
 
 def encrypt_settings(key: bytes, values: Mapping[str, Any], nonce: bytes) -> bytes:
-    """Return the stored form of these values."""
+    """Encode and encrypt the values for storage."""
     return seal(key, _PURPOSE, msgspec.json.encode(values), nonce)
 
 
 def decrypt_settings(key: bytes, content: bytes) -> dict[str, Any] | None:
-    """Return the values of a stored form, or None if it is damaged."""
+    """Return the stored values, or None if they are corrupt."""
     plain = unseal(key, _PURPOSE, content)
     return None if plain is None else msgspec.json.decode(plain, type=dict[str, Any])

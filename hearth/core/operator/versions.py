@@ -1,9 +1,9 @@
-"""Finds and compares the numbers of Hearth's versions, such as 1.2.0 or 1.3.0rc1."""
+"""Parses and compares Hearth versions, such as 1.2.0 or 1.3.0rc1."""
 
 import re
 
 VERSION_PATTERN = r"(\d{1,9}(?:\.\d{1,9}){1,3})(?:(a|b|rc)(\d{1,9}))?(?:\.dev(\d{1,9}))?"
-"""Pattern of a version: its numbers, the kind and number of a pre-release, and a draft's number."""
+"""Groups: release numbers, pre-release stage, pre-release number, dev number."""
 
 _STAGES = "dev", "a", "b", "rc", None
 
@@ -11,7 +11,7 @@ _RELEASE_FILE = re.compile(rf"hearth-({VERSION_PATTERN})-linux-")
 
 
 def version_key(version: str) -> tuple[int, ...]:
-    """Return a value that is greater for later versions. Raises ValueError for other text."""
+    """Return a sort key for a version. Raises ValueError if it is invalid."""
     match = re.fullmatch(VERSION_PATTERN, version, re.ASCII)
     if match is None:
         raise ValueError(f"{version!r} is not a version")

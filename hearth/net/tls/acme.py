@@ -27,22 +27,21 @@ SHORT_LIVED_PROFILE = "shortlived"
 """The profile that Let's Encrypt requires for IP addresses. Its certificates last six days."""
 
 MAX_NONCE_ATTEMPTS = 20
-"""Maximum tries of a request whose nonce the authority refuses."""
+"""Maximum attempts of a request that fails with badNonce."""
 
 MAX_RESPONSE_BYTES = 1 << 20
-"""Maximum size of a reply."""
 
 MIN_POLL_INTERVAL_S, MAX_POLL_INTERVAL_S = 0.2, 10.0
-"""Shortest and longest pause between two questions about an order."""
+"""Backoff bounds for polling an order."""
 
 _ERROR_PREFIX = "urn:ietf:params:acme:error:"
 
 
 class AcmeError(Exception):
-    """The authority gave no certificate. `kind` is its name for the error, if it has one."""
+    """The CA issued no certificate. `kind` is the ACME error type, if any."""
 
     def __init__(self, text: str, kind: str = "", wait_s: float = 0.0) -> None:
-        # The text comes from outside, and goes to terminals and email.
+        # The text is untrusted, and ends up in terminals and emails.
         printable = "".join(each if each.isprintable() else " " for each in text[:600])
         super().__init__(" ".join(printable.split()))
         self.kind = kind.removeprefix(_ERROR_PREFIX)
@@ -50,7 +49,7 @@ class AcmeError(Exception):
 
 
 class ChallengeError(AcmeError):
-    """The authority did not find the answer to its challenge."""
+    """The CA could not validate a challenge."""
 
 
 class _Problem(Struct):
@@ -110,7 +109,7 @@ class _Response(NamedTuple):
     body: bytes
 
     def decode(self, kind: type[T]) -> T:
-        """Return the body as a type. Raises AcmeFailed if it is an error, or something else."""
+        """Decode the body as `kind`. Raises `AcmeError` for an error or a malformed response."""
         self.raise_for_status()
         try:
             return msgspec.json.decode(self.body, type=kind)
@@ -129,7 +128,7 @@ class _Response(NamedTuple):
 
     @property
     def wait_s(self) -> float:
-        """The time of Retry-After, which is a number of seconds or a date."""
+        """The Retry-After header in seconds."""
         return parse_retry_after(self.headers.get("Retry-After"), time.time())
 
 
@@ -187,7 +186,7 @@ class AcmeClient:
         return b"".join(map(x509_util.certificate_pem, chain)), x509_util.key_pem(key)
 
     async def get_renewal_window(self, certificate: x509.Certificate) -> tuple[float, float] | None:
-        """Return the Unix times between which the authority wants a renewal, if it tells them."""
+        """Return the CA's suggested renewal window in Unix time, if it offers one."""
         base, name = (await self._get_directory()).renewal_info, _certificate_id(certificate)
         if base is None or name is None:
             return None
@@ -212,7 +211,8 @@ class AcmeClient:
             payload["profile"] = SHORT_LIVED_PROFILE
         response = None
         if old is not None and directory.renewal_info and (name := _certificate_id(old)):
-            # Such a renewal is free of rate limits. It is refused if the certificate has had one.
+            # A replacement order is exempt from rate limits, but is allowed only once per
+            # certificate.
             response = await self._post(directory.new_order, {**payload, "replaces": name})
         if response is None or response.status >= 300:
             response = await self._post(directory.new_order, payload)
@@ -240,7 +240,7 @@ class AcmeClient:
             raise ChallengeError(problem.detail, problem.type)
 
     async def _poll(self, url: str) -> _Response:
-        """Return an order or an authorization once the authority has finished its work on it."""
+        """Poll an order or an authorization until it is no longer pending."""
         delay_s = MIN_POLL_INTERVAL_S
         while True:
             await asyncio.sleep(delay_s)
@@ -255,7 +255,7 @@ class AcmeClient:
         return self._cached_directory
 
     async def _post(self, url: str, payload: object | None) -> _Response:
-        """Send a signed request. Without a payload, it reads the object at `url`."""
+        """Send a signed request. Without a payload, this is a POST-as-GET."""
         for _ in range(MAX_NONCE_ATTEMPTS):
             if self._nonce is None:
                 (
@@ -300,7 +300,7 @@ def _location(response: _Response) -> str:
 
 
 def _certificate_id(certificate: x509.Certificate) -> str | None:
-    """Return the name by which its authority knows a certificate (RFC 9773, 4.1)."""
+    """Return a certificate's renewal information ID (RFC 9773, 4.1)."""
     try:
         issuer = certificate.extensions.get_extension_for_class(x509.AuthorityKeyIdentifier)
     except x509.ExtensionNotFound:

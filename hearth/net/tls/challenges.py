@@ -1,4 +1,4 @@
-"""The answer to the open challenge of an authority, for HTTP-01 and TLS-ALPN-01 (RFC 8737)."""
+"""Responds to ACME challenges: HTTP-01 and TLS-ALPN-01 (RFC 8737)."""
 
 import hashlib
 import ssl
@@ -18,7 +18,7 @@ ALPN_PROTOCOL = "acme-tls/1"
 
 
 class AcmeChallenge(Struct, frozen=True):
-    """The type of a challenge, the host that it is about, its token, and the right answer."""
+    """A pending challenge. `answer` is its key authorization."""
 
     kind: str
     host: str
@@ -33,7 +33,7 @@ class ChallengePublisher(Protocol):
 
 
 class ChallengeResponder:
-    """One challenge at a time. The handshake can reach any worker, so its answer is in a file."""
+    """Serves one challenge at a time. Any worker can get the handshake, so it uses a file."""
 
     def __init__(self, data: Path) -> None:
         self._file = data / "challenge.pem"
@@ -53,12 +53,12 @@ class ChallengeResponder:
         if challenge.kind == HTTP_01:
             self._responses[challenge.token] = challenge.answer
         else:
-            # The authority connects only after this, so no reader needs the file to be whole.
+            # The CA connects only afterward, so the write need not be atomic.
             self._file.touch(0o600)
             self._file.write_bytes(_build_certificate(challenge.host, challenge.answer))
 
     def withdraw(self) -> None:
-        """Answer no challenge, not even one that a killed process has left."""
+        """Withdraw the challenge, including one that a killed process left behind."""
         self._responses.clear()
         self._file.unlink(missing_ok=True)
 
@@ -71,9 +71,9 @@ class ChallengeResponder:
         return self._file.exists()
 
     def context_for(self, hello: bytes) -> ssl.SSLContext | None:
-        """Return the context for a ClientHello of an authority, or None for any other.
+        """Return the challenge context for a CA's ClientHello, or None for other clients.
 
-        Python cannot choose a certificate by the protocol. Raises OSError.
+        Python's ssl module cannot select a certificate by ALPN protocol. Raises OSError.
         """
         if bytes([len(ALPN_PROTOCOL)]) + ALPN_PROTOCOL.encode() not in hello:
             return None

@@ -1,4 +1,4 @@
-"""An authority for a home network or for tests. The first cannot vouch for other websites."""
+"""A local certificate authority. For home networks, it is constrained to private names."""
 
 import secrets
 from collections.abc import Callable, Sequence
@@ -25,7 +25,7 @@ CaPrivateKey = CertificateIssuerPrivateKeyTypes
 
 
 class LocalCa:
-    """A root certificate and its key. An operator can bring both, with any kind of key."""
+    """A root certificate and its key. Operators can supply their own, with any key type."""
 
     def __init__(self, certificate: x509.Certificate, key: CaPrivateKey) -> None:
         self.certificate = certificate
@@ -64,7 +64,7 @@ class LocalCa:
             x509_util.certificate_builder(name, name, key, CA_VALIDITY_DAYS)
             .add_extension(x509.BasicConstraints(ca=True, path_length=0), critical=True)
             .add_extension(_key_usage(authority=True), critical=True)
-            # Without this, some systems would also trust it for programs and email.
+            # Otherwise some systems would also trust it for code signing and email.
             .add_extension(x509.ExtendedKeyUsage([ExtendedKeyUsageOID.SERVER_AUTH]), critical=False)
             .add_extension(x509.SubjectKeyIdentifier.from_public_key(key.public_key()), False)
         )
@@ -98,7 +98,7 @@ class LocalCa:
         return x509_util.certificate_pem(certificate), x509_util.key_pem(key)
 
     def _identifier(self) -> x509.AuthorityKeyIdentifier:
-        """Return the name by which clients find this authority. Other programs derive their own."""
+        """Return the authority key identifier. CAs from other tools may derive it differently."""
         for extension in self.certificate.extensions:
             if isinstance(extension.value, x509.SubjectKeyIdentifier):
                 return x509.AuthorityKeyIdentifier.from_issuer_subject_key_identifier(

@@ -6,19 +6,19 @@ import msgspec
 from msgspec import Struct
 
 FAILURE_FILE = "tls/failure.json"
-"""File in the data directory that exists while the last try to get a certificate has failed."""
+"""Records the last issuance attempt in the data directory, if it failed."""
 
 MIN_RETRY_DELAY_S = 60.0
-"""Pause after the first failure. It doubles with each further one."""
+"""Delay after the first failure. It doubles with each further one."""
 
 VALIDATION_RETRY_DELAY_S = 1200.0
-"""The same after a failed validation. Let's Encrypt allows five an hour, and a try can be two."""
+"""Delay after a failed validation. Let's Encrypt allows five an hour; an attempt can use two."""
 
 MAX_RETRY_DELAY_S = 6 * 3600.0
-"""Maximum pause between two tries, unless the authority asks for more."""
+"""Maximum backoff, unless the CA asks for more."""
 
 MAX_RETRY_AFTER_S = 86_400.0
-"""Maximum pause that an authority can ask for."""
+"""Cap on the CA's Retry-After."""
 
 
 class RenewalFailure(Struct, frozen=True):

@@ -1,4 +1,4 @@
-"""The parts that all certificates share: keys, names and their PEM form."""
+"""X.509 helpers for keys, names and PEM encoding."""
 
 from collections.abc import Iterable
 from datetime import UTC, datetime, timedelta
@@ -12,7 +12,7 @@ from hearth.util.hosts import parse_ip
 PrivateKey = ec.EllipticCurvePrivateKey
 
 BACKDATE = timedelta(days=1)
-"""Own certificates begin this much earlier, for devices whose clock is behind."""
+"""Locally issued certificates are backdated for devices whose clock is behind."""
 
 
 def generate_key() -> PrivateKey:

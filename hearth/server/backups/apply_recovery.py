@@ -1,4 +1,4 @@
-"""Carries out a restore or a rollback from the console, while no process has the data open."""
+"""Applies a restore or a rollback from the console while no process has the stores open."""
 
 import logging
 import os
@@ -28,7 +28,7 @@ logger = logging.getLogger(__name__)
 
 
 def apply_recovery(config: Config) -> None:
-    """Do what the server has stopped for. After a failure, it starts with the data that it had."""
+    """Apply the pending recovery plan. After a failure, the server restarts with its old data."""
     data = config.server.data
     if (plan := swap.read_plan(data / STAGING_DIR / PLAN_FILE)) is None:
         return
@@ -38,7 +38,8 @@ def apply_recovery(config: Config) -> None:
     try:
         lock_fd = lock_directory(data)
         try:
-            if plan.new_place:  # Without its mark, the server writes there only after a take-over.
+            # Without its instance ID, the server needs a takeover to write there.
+            if plan.new_place:
                 (data / BACKUP_STATE_FILE).unlink(missing_ok=True)
             swap.commit(data, plan)
             swap.finish(data)
@@ -49,12 +50,12 @@ def apply_recovery(config: Config) -> None:
         if not (data / RESTORE_DIR).exists():  # Otherwise the next start completes it.
             if isinstance(error, OSError):
                 with suppress(OSError):
-                    swap.discard_staged(data)  # A full disk then has room for the note.
+                    swap.discard_staged(data)  # Frees space for the result on a full disk.
             _save_result(data, replace(plan, failure=str(error)))
 
 
 def resume_recovery(config: Config) -> bool:
-    """Complete what a crash has interrupted. Return whether the program must start anew."""
+    """Finish a recovery that a crash interrupted. Return whether the process must re-execute."""
     data = config.server.data
     if (data / RESTORE_DIR / PLAN_FILE).exists():
         lock_fd = lock_directory(data)
@@ -64,7 +65,7 @@ def resume_recovery(config: Config) -> bool:
             os.close(lock_fd)
     if (plan := swap.read_plan(data / STAGING_DIR / PLAN_FILE)) is None or plan.backup:
         return False
-    # Only a rollback that was decided is repeated: a second one could go back further.
+    # Repeat only a committed rollback: a second one could go back further.
     if (data / ROLLBACK_DIR).exists():
         return _roll_back(config, plan)
     if _is_rolled_back(data, plan):
@@ -103,15 +104,15 @@ def _roll_back(config: Config, plan: RecoveryPlan) -> bool:
 
 
 def _finish_rollback(data: Path, plan: RecoveryPlan) -> None:
-    """Do what follows `hearth rollback`. The order goes last, so a start can repeat this."""
+    """Clean up after `hearth rollback`. The plan is deleted last, so that startup can retry."""
     _save_result(data, _carry_over(data, plan) if plan.with_data else plan)
     swap.discard_staged(data)
 
 
 def _carry_over(data: Path, plan: RecoveryPlan) -> RecoveryPlan:
-    """Copy the newer operator log and settings of backups into the data that are back.
+    """Copy the newer operator log and backup settings into the rolled-back data.
 
-    Return the order with what is lost.
+    Return the plan, updated with what could not be carried over.
     """
 
     def carry_settings(newer: str, older: Path) -> bool:
@@ -123,7 +124,7 @@ def _carry_over(data: Path, plan: RecoveryPlan) -> RecoveryPlan:
         _try_carry_over(data, carry_settings),
     )
     if not has_settings:
-        # Older periods could delete backups. Without its mark, the server waits for a take-over.
+        # An older retention policy could delete backups, so force a takeover first.
         try:
             (data / BACKUP_STATE_FILE).unlink(missing_ok=True)
         except OSError as error:

@@ -1,7 +1,7 @@
-"""The process of one scheduled backup: it sends the backup, tests it, and thins the older ones.
+"""The child process for one scheduled backup: upload, test restore and pruning.
 
-It reads an `BackupRequest` from standard input, asks the server for a snapshot, and prints a
-`BackupReport`. It can be killed at any moment.
+It reads a `BackupRequest` from stdin, asks the server for a snapshot, and prints a `BackupReport`.
+It is safe to kill at any time.
 """
 
 import asyncio
@@ -43,19 +43,16 @@ from hearth.util.parent_process import exit_with_parent
 NICENESS = 10
 
 MAX_REPORTED_FAULTS = 3
-"""Faults that a record or an alert names."""
+"""Maximum number of problems listed in a record or an alert."""
 
 _TEST_SLACK = timedelta(hours=12)
-"""Time by which a test may come early, so that it stays on its day of the week."""
+"""How early a test restore may run, so that it stays on the same weekday."""
 
 
 async def run_backup(
     request: BackupRequest, now: datetime, snapshot: Callable[[], None]
 ) -> BackupReport:
-    """Do all steps of a run at the time `now`.
-
-    `snapshot` makes the plain backup in `BACKUP_WORK_DIR`.
-    """
+    """Run one backup. `snapshot` creates the unencrypted backup in `BACKUP_WORK_DIR`."""
     report, work = BackupReport(), request.data / BACKUP_WORK_DIR
     try:
         age.require_public_keys(request.settings.public_keys)
@@ -109,7 +106,7 @@ class _BackupRun:
         await repository.claim(
             self._keys.server, request.marks, used=request.used, force=request.take_over
         )
-        # A place that refuses deletions still gets its backup. The last step reports the refusal.
+        # Back up even if the destination rejects deletions. The last step reports that.
         with suppress(RepositoryError):
             await repository.sweep_backups()
         contents = await repository.list_backups()
@@ -119,19 +116,17 @@ class _BackupRun:
             return
         await asyncio.to_thread(snapshot)
         uploader = self._create_uploader()
-        if find_expired(
-            older, self._retention
-        ):  # After a change of the settings, this frees a full place.
+        if find_expired(older, self._retention):  # A tighter policy can free a full destination.
             with suppress(RepositoryError):
                 await self._prune(spare=uploader.referenced_files())
         number = parse_backup_number(contents.names[-1]) + 1 if contents.names else 1
-        # The key of a test exists only in this process. Afterwards, the server opens no archive.
+        # The test key exists only in this process, so the server cannot decrypt the archive later.
         test_key = age.generate_private_key() if request.test or self._is_test_due(older) else None
         more_keys = [] if test_key is None else [age.derive_public_key(test_key)]
         try:
             record = await uploader.upload(f"{self._now.date()}.{number}", self._now, more_keys)
         except BACKUP_ERRORS:
-            # Files that were sent are whole. They stay, so that the next attempt continues.
+            # Uploaded files are complete. Keep them, so that the next attempt can resume.
             with suppress(*BACKUP_ERRORS):
                 await repository.sweep_backups()
             raise
@@ -166,7 +161,7 @@ class _BackupRun:
         return not timedelta() <= self._now - tests[-1] < timedelta(days=days) - _TEST_SLACK
 
     async def _test_restore(self, uploader: BackupUploader, record: BackupRecord, key: str) -> None:
-        """Restore the new backup from the place, and send again the files that are damaged."""
+        """Test-restore the new backup, and upload any corrupt files again."""
         from hearth.server.backups.verify import verify_backup
 
         report = self._report
@@ -208,7 +203,7 @@ class _BackupRun:
                     await self._repository.save(replace(record, archive_damaged=True))
 
     async def _prune(self, spare: Collection[str] = ()) -> list[str]:
-        """Delete the expired backups. Return a sentence for each fault of the others."""
+        """Delete expired backups, and return the problems found in the others."""
         contents = await self._repository.list_backups()
         names = [each.name for each in find_expired(contents.records, self._retention)]
         await self._repository.remove(names)
@@ -235,7 +230,7 @@ def _write_line(line: bytes) -> None:
 
 def main() -> None:
     """Make one backup for the server whose process ID is the argument."""
-    # Terminals and systemd signal all processes of a server, which then ends this one itself.
+    # Terminals and systemd signal the whole process group, but the server stops this process.
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, signal.SIG_IGN)
     if not exit_with_parent(int(sys.argv[1])) or not (line := sys.stdin.buffer.readline()):

@@ -1,4 +1,4 @@
-"""Opens the place for backups that the settings name."""
+"""Opens the configured backup destination."""
 
 from collections.abc import AsyncGenerator
 from contextlib import asynccontextmanager
@@ -17,9 +17,9 @@ from hearth.store.retry import Retrier
 async def open_repository(
     settings: BackupsConfig, work: Path, reserve_bytes: int = 0, retrier: Retrier | None = None
 ) -> AsyncGenerator[BackupRepository]:
-    """Return the backups during the block. Objects pass through the folder `work`.
+    """Open the repository, with `work` for temporary files.
 
-    A folder on the disk of `work` leaves `reserve_bytes` free. Raises `StorageOpenError`.
+    A destination on the same disk as `work` leaves `reserve_bytes` free. Raises `StorageOpenError`.
     """
     destination, retrier = settings.place, retrier or Retrier()
     assert destination is not None

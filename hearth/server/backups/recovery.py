@@ -1,6 +1,7 @@
-"""Restores and rollbacks from the console: their checks, and the order to stop for them.
+"""Validates restores and rollbacks from the console, and stops the server for them.
 
-`restore_process` fetches a backup while the server runs. `going_back` acts once it has stopped.
+`restore_process` downloads a backup while the server runs. `apply_recovery` takes over once it has
+stopped.
 """
 
 import asyncio
@@ -60,31 +61,31 @@ from hearth.store.upgrades.executable import Executable, PreviousVersion
 from hearth.store.upgrades.metadata import StoredMetadata, known_schema
 
 RESTORE_WORK_DIR = "restore.work"
-"""Folder of the data directory for downloads and tests. Each step and each start deletes it."""
+"""Scratch directory for downloads and tests. It is deleted after each step and at startup."""
 
 PARTIAL_DIR = "restore.files"
-"""Folder of the data directory with the files of an interrupted fetch, for the next one."""
+"""Holds the files of an interrupted download, so that the next one can resume."""
 
 FETCHED_DIR = "fetched"
-"""Folder in `RESTORE_WORK_DIR` with a restored backup. It becomes the stage once it is verified."""
+"""The restored backup in `RESTORE_WORK_DIR`. Once verified, it becomes the staging directory."""
 
 PREPARED_TTL_S = 86_400.0
 """Time for which a fetched backup waits for its confirmation."""
 
 LIST_TIMEOUT_S = 120.0
-"""Time in which a place must list its backups."""
+"""Timeout for listing a destination's backups."""
 
 RESULT_TTL_S = 14 * 86_400.0
-"""Time for which the console tells of the last restore or rollback."""
+"""How long the console shows the result of a restore or a rollback."""
 
 MAX_NAMES = 100
-"""Maximum deleted accounts that the console names at a time."""
+"""Maximum number of revived accounts that the console lists."""
 
 _UNCHANGED = "Nothing was changed."
 
 
 class RestoreRequest(Struct, frozen=True, kw_only=True):
-    """The input of the process. `settings` name the place that it reads."""
+    """The input of `restore_process`. `settings` describe the destination to read."""
 
     step: str
     backup: str
@@ -100,7 +101,7 @@ class RestoreRequest(Struct, frozen=True, kw_only=True):
 
 
 class RestoreResponse(Struct):
-    """The output of the process."""
+    """The output of `restore_process`."""
 
     findings: list[TaskFinding] = []
     found: list[BackupRecord] | None = None
@@ -113,7 +114,7 @@ def error_finding(text: str, todo: str = "") -> TaskFinding:
 
 
 class RecoveryManager:
-    """The steps of `start_recovery`, of which one runs at a time."""
+    """Runs the steps of `start_recovery`, one at a time."""
 
     def __init__(self, live: LiveSettings, runtime: Runtime) -> None:
         self._live, self._runtime = live, runtime
@@ -121,12 +122,12 @@ class RecoveryManager:
         self._prepared: PreparedRestore | None = None
         self._expiry: asyncio.Task[None] | None = None
         self._preserved: dict[str, Any] = {}
-        """The settings that the prepared data have got from the present ones."""
+        """The current settings that were copied into the staged data."""
         self._lock, self._canceled = asyncio.Lock(), asyncio.Event()
         runtime.tasks.start(self._clean_up(), name="recovery")
 
     async def _clean_up(self) -> None:
-        """Delete what an earlier process has left, and log the order that it has carried out."""
+        """Delete a previous process's leftovers, and log the recovery that it applied."""
         async with self._lock:
             with suppress(OSError):
                 await asyncio.to_thread(swap.record_abandoned, self._data)
@@ -167,7 +168,7 @@ class RecoveryManager:
         return state
 
     async def _read_last_result(self) -> tuple[RecoveryPlan | None, RevivedData]:
-        """Return the last order if it is recent, and all that is back and not deleted again."""
+        """Return the last plan if it is recent, and the revived data that still exists."""
         runtime, last = (
             self._runtime,
             await asyncio.to_thread(swap.read_plan, self._data / LAST_RESULT_FILE),
@@ -230,7 +231,7 @@ class RecoveryManager:
         )
         response = await self._run_cancelable(request)
         try:
-            if response.prepared is not None:  # Only now does an earlier fetch give way.
+            if response.prepared is not None:  # Only now replace an earlier download.
                 await self._discard()
                 await asyncio.to_thread(
                     os.rename, request.work / FETCHED_DIR, self._data / STAGING_DIR
@@ -247,7 +248,7 @@ class RecoveryManager:
         return response.findings
 
     async def _run_cancelable(self, request: RestoreRequest) -> RestoreResponse:
-        """Return the answer of the process, unless it is cancelled or lists for too long."""
+        """Run the child process until it responds, is canceled, or a listing times out."""
         start, limit = self._runtime.tasks.start, LIST_TIMEOUT_S if request.step == "find" else None
         process_task = start(_run_process(request), name="restore-process")
         tasks = process_task, start(self._canceled.wait(), name="restore-cancelling")
@@ -256,7 +257,7 @@ class RecoveryManager:
         finally:
             for task in tasks:
                 task.cancel()
-        await asyncio.wait(tasks)  # The process has ended before its folders are deleted.
+        await asyncio.wait(tasks)  # The process must exit before its directories are deleted.
         if not process_task.cancelled():
             return process_task.result()
         if self._canceled.is_set():
@@ -303,7 +304,7 @@ class RecoveryManager:
         upgrade = (
             await asyncio.to_thread(snapshot.read_last_upgrade, self._data) if with_data else None
         )
-        if version != (upgrade or previous).version:  # As the page of updates names it.
+        if version != (upgrade or previous).version:  # The version that the updates page showed.
             raise StorageOpenError("The earlier version is another one now. Confirm it again.")
         plan = RecoveryPlan(entry=entry, version=previous.version)
         if with_data:
@@ -324,7 +325,7 @@ class RecoveryManager:
         await asyncio.to_thread(_delete_replaced_data, self._data)
 
     async def _stop_for(self, plan: RecoveryPlan, program: Path | None = None) -> None:
-        """Stop all workers for an order, if `program` can start afterwards.
+        """Stop the server to apply `plan`, if `program` passes a dry run.
 
         Raises `StorageOpenError`.
         """
@@ -344,7 +345,7 @@ class RecoveryManager:
 
 
 async def _run_process(request: RestoreRequest) -> RestoreResponse:
-    """Return the answer of a new process. Secrets travel in a pipe, which others cannot read."""
+    """Run the child process. Secrets go through a pipe, which other users cannot read."""
     argv = [sys.executable, "-m", "hearth.server.backups.restore_process", str(os.getpid())]
     process = await asyncio.create_subprocess_exec(*argv, stdin=PIPE, stdout=PIPE)
     try:
@@ -360,7 +361,7 @@ async def _run_process(request: RestoreRequest) -> RestoreResponse:
 
 
 def _revived_by_restore(data: Path) -> RevivedData:
-    """Return the accounts to name afterwards if damage keeps the swap from deleting them."""
+    """Return the accounts to report if corruption keeps the swap from deleting them again."""
     older, key = (
         readonly_uri(data / STAGING_DIR / METADATA_FILE),
         get_shared_key(data, data / STAGING_DIR),
@@ -400,7 +401,7 @@ def _resolve_destination(config: Config, given: dict[str, Any]) -> BackupsConfig
         "backups.place"
     ):
         raise StorageOpenError("Enter the destination's URL and credentials.")
-    # No secret of the present place goes to another one. Reading needs no public key.
+    # Never send the current destination's secrets to another. Reading needs no public key.
     typed, faults = apply_stored(replace(config, backups=BackupsConfig(public_keys=("",))), given)
     if faults:
         raise StorageOpenError(" ".join(f"{name}: {text}" for name, text in faults.items()))
@@ -430,10 +431,7 @@ def _require_restorable(config: Config) -> None:
 
 
 def find_rollback_target(config: Config) -> tuple[Executable, PreviousVersion]:
-    """Return this program, and the one that the console can return to.
-
-    Raises `StorageOpenError`.
-    """
+    """Return this executable and the version to roll back to. Raises `StorageOpenError`."""
     path = get_executable()
     if config.cluster.address is not None:
         raise StorageOpenError("The console cannot roll a cluster back.")

@@ -1,8 +1,8 @@
-"""The process that lists, tests or fetches backups for the console.
+"""The child process that lists, tests or downloads backups for the console.
 
-It reads a `RestoreRequest` from standard input and prints an `RestoreResponse`. The private key is
-in no file and in no command line. The process only reads at the place, and can be killed at any
-moment.
+It reads a `RestoreRequest` from stdin and prints a `RestoreResponse`, so the private key never
+appears in a file or a command line. It never writes to the destination, and is safe to kill at any
+time.
 """
 
 import asyncio
@@ -50,7 +50,7 @@ _KEY_HINT = f"Choose the key file, or paste the line that begins with {age.PRIVA
 
 
 async def handle_request(request: RestoreRequest) -> RestoreResponse:
-    """Do the step of a wish."""
+    """Run the requested step."""
     try:
         make_private_dirs(request.work)
         retrier = Retrier(enabled=request.step != "find")
@@ -112,7 +112,7 @@ async def _fetch(
     except RepositoryError:
         _move_files(folder, request.data / PARTIAL_DIR)
         raise
-    # Lost files and messages do not prevent a restore. The operator hears of them first.
+    # Lost files and messages do not block a restore. The operator is warned first.
     accepted = result.damaged_messages + keep * len(result.damaged_files)
     if result.counts is None or len(result.faults) > accepted:
         faults = " ".join(result.faults[-MAX_REPORTED_FAULTS:])
@@ -159,9 +159,9 @@ def _move_files(source: Path, target: Path) -> None:
 async def _preserve_settings(
     request: RestoreRequest, public_keys: list[str], operators: list[str], runtime: Runtime
 ) -> None:
-    """Give restored data the settings that stay, and fill `operators` with their names.
+    """Copy the preserved settings into the restored data, and collect its operators' names.
 
-    The backup may have an old address or password of the place, an old key, or shorter periods.
+    The backup may contain an outdated destination, password, key or retention policy.
     """
     ids = [each.id for each in await runtime.metadata.operators() if each.disabled == ACTIVE]
     deleted, _ = find_revived(
@@ -183,14 +183,14 @@ async def _preserve_settings(
 
 
 def main() -> None:
-    """Answer one wish of the server whose process ID is the argument."""
+    """Handle one request from the server whose PID is the argument."""
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, signal.SIG_IGN)  # The server ends this process itself.
     if not exit_with_parent(int(sys.argv[1])):
         return
     os.nice(NICENESS)
     os.umask(0o077)
-    logging.disable()  # The answer has the reason of each failure.
+    logging.disable()  # The response explains each failure.
     payload = sys.stdin.buffer.read()
     request = msgspec.json.decode(
         payload, type=RestoreRequest, dec_hook=lambda kind, value: kind(value)

@@ -1,7 +1,7 @@
-"""Decides when a backup is due, lets a process of its own make it, and raises the alerts.
+"""Schedules backups, runs them in a child process, and raises their alerts.
 
-The server only makes the snapshot, in a thread. Compression, encryption, the network and the test
-restore are the work of `backup_process`. In a cluster, only the owner runs this.
+The server only takes the snapshot, in a thread. `backup_process` compresses, encrypts, uploads and
+tests it. In a cluster, only the leader runs the scheduler.
 """
 
 import asyncio
@@ -38,10 +38,10 @@ from hearth.util.metrics import Metrics
 logger = logging.getLogger(__name__)
 
 BACKUP_STATE_FILE, BACKUP_WORK_DIR = "backups/state.json", "backups/work"
-"""A file and a folder of the data directory. The folder exists only while a backup runs."""
+"""Paths in the data directory. The work directory exists only during a backup."""
 
 SNAPSHOT = "snapshot"
-"""The plain backup in `BACKUP_WORK_DIR`, and the line by which the process asks for it."""
+"""The snapshot's directory in `BACKUP_WORK_DIR`, and the line with which the child requests it."""
 
 ALERTS = BACKUP_ALERT, TEST_ALERT, DESTINATION_ALERT, GAP_ALERT = (
     "backup",
@@ -51,33 +51,29 @@ ALERTS = BACKUP_ALERT, TEST_ALERT, DESTINATION_ALERT, GAP_ALERT = (
 )
 
 DISABLED_ALERT = "backup-off"
-"""The alert of a server that has lost its place, most often by a start without its settings."""
+"""Raised if the destination is no longer set, usually because `--config` was omitted."""
 
 DISABLED_MARKER = "backups/off"
-"""A file of the data directory.
-
-It says that `DISABLED_ALERT` was raised, so a cleared one stays cleared.
-"""
+"""Records that `DISABLED_ALERT` was raised, so that it stays cleared once dismissed."""
 
 POLL_INTERVAL_S = 60.0
-"""Time between two looks at the clock, which can jump. Also the delay after a start."""
+"""The scheduler polls because the wall clock can jump. This is also the startup delay."""
 
 RETRY_DELAY_S = 3600.0
-"""Pause after a failed backup."""
+"""Delay after a failed backup."""
 
 STALL_TIMEOUT_S = 86_400.0
-"""Duration of a backup that raises an alert. A lost network share can block for ever."""
+"""A backup that takes longer raises an alert. A lost network share can block forever."""
 
 _MAX_REPORT_BYTES = 64 << 20
 _RETRY_HINT = "Remove the cause, then run: hearth backups run"
 
 
 class BackupRequest(Struct, frozen=True, kw_only=True):
-    """The input of the process.
+    """The input of `backup_process`.
 
-    `marks`, `used` and `take_over` are those of `BackupRepository.claim`.
-
-    If the place has a backup from after `due_at`, no other is made: another node has made it.
+    `marks`, `used` and `take_over` are passed to `BackupRepository.claim`. The run is skipped if
+    the destination has a backup newer than `due_at`, because another node has created it.
     """
 
     settings: BackupsConfig
@@ -91,9 +87,9 @@ class BackupRequest(Struct, frozen=True, kw_only=True):
 
 
 class SchedulerState(Struct):
-    """The random name of a data directory, and what it knows of its backups at `place`.
+    """The data directory's random ID (`mark`), and what it knows of its backups at `place`.
 
-    Times are epoch seconds, and 0 means never.
+    Times are Unix seconds, and 0 means never.
     """
 
     mark: str
@@ -123,7 +119,7 @@ def _scheduled_times(times: Sequence[str], wall: float) -> Iterator[float]:
 
 
 def start_backups(live: LiveSettings, runtime: Runtime, metrics: Metrics) -> None:
-    """Start the schedule and its metrics, or tell that it was switched off. Follow the settings."""
+    """Start the scheduler, or alert that backups are off. Apply later setting changes."""
     data, start, lock = live.config.server.data, runtime.tasks.start, asyncio.Lock()
     schedule = (
         runtime.backups.schedule if isinstance(runtime.backups.schedule, BackupScheduler) else None
@@ -186,7 +182,7 @@ async def _disable(runtime: Runtime, data: Path) -> None:
 
 
 class BackupScheduler:
-    """The `BackupSchedule` of a server with a place for backups."""
+    """Implements the `BackupSchedule` port."""
 
     def __init__(self, config: Config, runtime: Runtime) -> None:
         self._config, self._runtime = config, runtime
@@ -197,26 +193,26 @@ class BackupScheduler:
         self._process: Process | None = None
         self._closed = False
         self._reconfiguring = False
-        """Whether the run of earlier settings is being stopped."""
+        """Whether a run with the previous settings is being stopped."""
         self._failures = {f'step="{each}"': 0 for each in ("backup", "test", "place")}
         self._sent_bytes = 0
         self._duration_s = 0.0
 
     async def run_forever(self) -> None:
-        """Make each backup that is due, also one that was missed, until the server stops."""
+        """Run each backup that is due or was missed, until the server stops."""
         clock, times = self._runtime.clock, self._config.backups.at
         async with self._lock:
             await self._clean()
         with suppress(OSError):
             await asyncio.to_thread((self._data / DISABLED_MARKER).unlink)
         await clear_alert(self._runtime, DISABLED_ALERT)
-        if self._state.made_at:  # The first backup begins at once, and shows wrong settings.
+        if self._state.made_at:  # The first backup starts right away, to expose bad settings.
             await asyncio.sleep(POLL_INTERVAL_S)
         failed_for: float | None = None
         while times:
             due_at, delay_s = last_due(times, clock.wall()), POLL_INTERVAL_S
             if not due_at <= self._state.made_at <= clock.wall():
-                # The text of an alert can differ each time, and operators get each text by email.
+                # Retries are quiet: each new alert text would send another email.
                 report = await self._run(due_at=due_at, quiet=failed_for == due_at)
                 if report.backup_trouble is not None:
                     failed_for, delay_s = due_at, RETRY_DELAY_S
@@ -235,7 +231,7 @@ class BackupScheduler:
         )
 
     async def reconfigure(self, config: Config, task: "asyncio.Task[None]") -> None:
-        """Stop a running backup and the task that runs `run_forever`, and take other settings."""
+        """Stop the current backup and the `run_forever` task, then apply `config`."""
         self._reconfiguring = True
         try:
             self._kill()
@@ -255,7 +251,7 @@ class BackupScheduler:
             pass
 
     def register_metrics(self, metrics: Metrics) -> None:
-        """Show the state of the backups."""
+        """Register the backup metrics."""
         metrics.register("hearth_backup_last_success_timestamp_seconds", "gauge",
                      "Time of the newest backup, or 0.", lambda: self._state.made_at)  # fmt: skip
         metrics.register("hearth_backup_last_test_timestamp_seconds", "gauge",
@@ -289,7 +285,8 @@ class BackupScheduler:
             watch = self._runtime.tasks.start(self._alert_if_stalled(), name="long-backup")
             try:
                 await self._clean()
-                await asyncio.to_thread(self._save)  # The place must not get a mark that is lost.
+                # Persist the ID before the destination sees it.
+                await asyncio.to_thread(self._save)
                 request = BackupRequest(
                     settings=self._config.backups,
                     storage=self._config.storage,
@@ -321,7 +318,7 @@ class BackupScheduler:
             return report
 
     async def _run_process(self, request: BackupRequest) -> BackupReport:
-        """Return the report of a new process, and make the snapshot when it asks for one."""
+        """Run the child process, take the snapshot when it asks, and return its report."""
         argv = [sys.executable, "-m", "hearth.server.backups.backup_process", str(os.getpid())]
         process = self._process = await asyncio.create_subprocess_exec(
             *argv, stdin=PIPE, stdout=PIPE, limit=_MAX_REPORT_BYTES
@@ -353,7 +350,7 @@ class BackupScheduler:
         return msgspec.json.decode(line, type=BackupReport)
 
     async def _snapshot(self, stack: AsyncExitStack) -> None:
-        """Make the plain backup. Files that it only lists stay in their bucket during `stack`."""
+        """Take the snapshot. If it only lists its files, `stack` blocks their deletion."""
         runtime = self._runtime
         assert runtime.backups.creator is not None
         await runtime.read_states.flush()
@@ -398,7 +395,8 @@ class BackupScheduler:
             state = self._state
             state.made_at, state.count = report.kept[-1].made_at.timestamp(), len(report.kept)
             state.passed_at, state.kept = passed[-1] if passed else 0, report.kept
-            with suppress(StorageFullError, OSError):  # The place has the same facts.
+            # The state can be rebuilt from the destination.
+            with suppress(StorageFullError, OSError):
                 await asyncio.to_thread(self._save)
 
     async def _update_alerts(self, report: BackupReport, *, quiet: bool) -> None:
@@ -426,7 +424,7 @@ class BackupScheduler:
                 await raise_alert(runtime, key, prefix + problem.text, problem.remedy)
 
     def _instance_ids(self) -> tuple[str, ...]:
-        """Return the names of this data directory and of its database, which nodes share."""
+        """Return the IDs of this data directory and of its database, which all nodes share."""
         database = self._data / POSTGRES_ID_FILE
         if not database.exists():
             return (self._state.mark,)

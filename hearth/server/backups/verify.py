@@ -1,4 +1,4 @@
-"""The test restore: fetches a backup into a scratch folder, opens it as a server, and checks it."""
+"""Test restores: downloads a backup into a scratch directory, opens it and checks it."""
 
 import asyncio
 import shutil
@@ -22,10 +22,10 @@ from hearth.store.filesystem import FileCopier, make_private_dirs
 
 
 class VerificationResult(Struct):
-    """The contents of the restored backup, if it could be opened, and a sentence for each fault.
+    """The backup's object counts, if it could be opened, and the problems found.
 
-    `damaged_files` has the hashes of those that are damaged or missing at the place.
-    `damaged_messages` counts the faults about messages that the backup has copied with damage.
+    `damaged_files` has the hashes of files that are corrupt or missing at the destination.
+    `damaged_messages` counts the problems with messages that were corrupt before the backup.
     """
 
     counts: BackupCounts | None = None
@@ -45,18 +45,18 @@ async def verify_backup(
     file_keys: Callable[[str], Sequence[str]],
     adapt: Callable[[Runtime], Awaitable[None]] | None = None,
 ) -> VerificationResult:
-    """Restore a backup into the new folder `scratch`, check it, and delete the folder.
+    """Restore a backup into the new directory `scratch`, check it, and delete it.
 
-    `keys` open the archive, and `file_keys` returns those for a file's hash. Each file is fetched,
-    decrypted and compared, but not kept, so the disk needs no room for all of them. Raises one of
-    `FAILURES` if the test cannot be finished.
+    `keys` decrypt the archive, and `file_keys` returns the keys for a file's hash. Files are
+    verified but not kept, so they need little disk space. Raises one of `BACKUP_ERRORS` if the test
+    cannot finish.
 
-    With `adapt`, the folder and its files stay, and `adapt` gets the checked data.
+    With `adapt`, the directory and its files are kept, and `adapt` receives the verified runtime.
     """
     result, keep = VerificationResult(), adapt is not None
     make_private_dirs(scratch)
     copier = FileCopier(scratch, reserve_bytes=storage.reserve_bytes)
-    # No database, keyspace or bucket of the real server is named here.
+    # Never connect to the real server's database, keyspace or bucket.
     local_storage = StorageConfig(
         map_size_bytes=storage.map_size_bytes, reserve_bytes=storage.reserve_bytes
     )
@@ -102,7 +102,7 @@ async def verify_backup(
 
 
 def _expected_fault(message: str) -> str:
-    """Return the check's sentence, up to its colon, for a damaged message of a manifest."""
+    """Return the prefix of the message that the storage check gives for a known corruption."""
     channel, _, id = message.partition("/")
     if not id:
         return f"The key {message} belongs to no message."

@@ -1,4 +1,4 @@
-"""Gives the runtime its way to Discord's API."""
+"""Provides the runtime with a client for Discord's API."""
 
 from functools import cache
 
@@ -8,7 +8,7 @@ from hearth.runtime.runtime import Runtime
 
 
 def configure_discord(config: Config, runtime: Runtime) -> None:
-    """Let imports and claims send requests with the owner's bot. Nothing is loaded before that."""
+    """Install the client that imports and claims use. It loads on first use."""
 
     @cache
     def discord() -> DiscordClient:

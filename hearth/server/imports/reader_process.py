@@ -1,7 +1,7 @@
-"""Reads a large export in a process of its own, at low priority.
+"""Reads large exports in a low-priority child process.
 
-Parsing in a thread would hold the interpreter lock, and every post would wait for it. The server
-asks for one thing at a time, and the process answers each question with a few frames.
+Parsing in a thread would hold the GIL and delay every message. The server sends one request at a
+time, and the child responds with a series of frames.
 """
 
 import asyncio
@@ -36,16 +36,16 @@ from hearth.util.priority import set_idle_priority
 logger = logging.getLogger(__name__)
 
 SUBPROCESS_THRESHOLD_BYTES = 2 << 20
-"""Size of an export's JSON files from which on a process of its own reads them."""
+"""Exports with at least this much JSON are read in the child process."""
 
 FRAME_ITEMS = 25
-"""Items of a page in one frame. Calls of clients can pass after each frame."""
+"""Items per frame. Client requests can run between frames."""
 
 _HEADER_BYTES = 4
 _decode_messages = msgspec.msgpack.Decoder(list[ForeignMessage]).decode
 
 YieldControl = Callable[[], Awaitable[None]]
-"""Lets the calls of clients pass."""
+"""Lets pending client requests run."""
 
 
 class ReaderOptions(Struct, frozen=True, kw_only=True):
@@ -91,9 +91,9 @@ def _json_bytes(archive: ImportArchive) -> int:
 
 
 class SubprocessSource:
-    """A `ImportSource` in another process. It gives one list of pages at a time.
+    """An `ImportSource` in a child process. Only one iterator can be active at a time.
 
-    Files need no parsing, so they come from `local`, a source of the same export in this process.
+    Files need no parsing, so they come from `local`, an in-process source for the same export.
     """
 
     def __init__(
@@ -102,7 +102,7 @@ class SubprocessSource:
         self._local, self._options, self._yield_control = local, options, yield_control
         self._process: Process | None = None
         self._has_pending = False
-        """Whether an answer is still to be read."""
+        """Whether a response is still unread."""
         self._losses: list[ImportLoss] = []
 
     async def survey(self) -> SourceSurvey:
@@ -149,7 +149,7 @@ class SubprocessSource:
     async def _pages(self, *request: object) -> AsyncIterator[list[Any]]:
         page = await self._request(*request)
         while page:
-            self._send(("next",))  # The process reads on while the server writes this page.
+            self._send(("next",))  # Prefetch the next page while this one is written.
             yield page
             page = await self._receive()
 
@@ -159,7 +159,7 @@ class SubprocessSource:
             argv = [sys.executable, "-m", __name__, str(os.getpid())]
             self._process = await asyncio.create_subprocess_exec(*argv, stdin=PIPE, stdout=PIPE)
             self._send(self._options)
-        elif self._has_pending:  # The caller has left the last list before its end.
+        elif self._has_pending:  # The caller abandoned the previous iterator.
             await self._receive()
         self._send(request)
         return await self._receive()
@@ -221,11 +221,11 @@ def _decode_frame(data: bytes) -> Any:
     return _decode_messages(data)
 
 
-# The other process
+# The child process
 
 
 def main() -> None:
-    """Answer the server's questions until it ends this process."""
+    """Handle the server's requests until it kills this process."""
     for number in (signal.SIGTERM, signal.SIGINT, signal.SIGHUP):
         signal.signal(number, signal.SIG_IGN)
     if exit_with_parent(int(sys.argv[1])):
@@ -287,4 +287,4 @@ async def _next_page(pages: AsyncIterator[list[Any]]) -> list[Any]:
 if __name__ == "__main__":
     pass
 
-    main()  # Frames name their types by this module's real name.
+    main()  # Pickle needs the real module name, not `__main__`.

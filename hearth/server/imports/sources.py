@@ -1,4 +1,4 @@
-"""Opens the sources of imports. Their modules load at the first use."""
+"""Opens import sources, whose modules load on first use."""
 
 from functools import partial
 

@@ -1,4 +1,4 @@
-"""Makes the connection to the mail server from the settings."""
+"""Sets up the SMTP client and the email jobs."""
 
 import asyncio
 import logging
@@ -19,7 +19,7 @@ logger = logging.getLogger(__name__)
 
 
 def create_smtp_client(config: Config) -> "SmtpMailer | None":
-    """Return the mail server of the section `[mail]`, or None if email is off."""
+    """Return an SMTP client for `[mail]`, or None if email is off."""
     mail = config.mail
     if mail.server is None or mail.sender is None:
         return None
@@ -54,7 +54,7 @@ def configure_email(config: Config, runtime: Runtime) -> None:
 
 
 def start_email_jobs(live: LiveSettings, runtime: Runtime) -> None:
-    """Run the jobs that send email once there is a mail server, and follow its settings."""
+    """Start the email jobs once an SMTP server is configured, and apply setting changes."""
     jobs: list[asyncio.Task[None]] = []
 
     def start() -> None:

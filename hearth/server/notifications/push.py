@@ -1,4 +1,4 @@
-"""Opens the ways to notify people who have no client open."""
+"""Sets up the push transports."""
 
 import logging
 from urllib.parse import urlsplit
@@ -43,7 +43,7 @@ def configure_push(config: Config, runtime: Runtime) -> PushSender:
 
 
 class _DelegatingSender(Struct):
-    """Sends through another node if one helps, and otherwise through `own`."""
+    """Delegates to another node if one is available, and otherwise sends through `own`."""
 
     runtime: Runtime
     own: PushSender
@@ -59,7 +59,7 @@ class _DelegatingSender(Struct):
 
 
 def open_sender(config: Config, runtime: Runtime) -> tuple[PushSender, list[str]]:
-    """Return the sender of this process, and the names of the ways that it knows."""
+    """Return this process's sender, and the names of the transports that it supports."""
     push, account = config.push, None
     if push.fcm_account is not None:
         try:

@@ -1,4 +1,4 @@
-"""The background job of alerts: it watches the disk, sends emails, and repeats failed saves."""
+"""The alert job: watches disk space, sends alert emails, and retries failed saves."""
 
 import asyncio
 import logging
@@ -24,13 +24,13 @@ POLL_INTERVAL_S = 60.0
 """Interval of the job while no alert changes."""
 
 HYSTERESIS = 1.1
-"""Free space that ends the alert about a nearly full disk, as a part of the space that began it."""
+"""The low-space alert clears at this multiple of the threshold that raised it."""
 
 DISK_FULL_ALERT, DISK_LOW_ALERT = "disk-full", "disk-low"
 
 
 async def run_alerts(runtime: Runtime) -> None:
-    """Look after the alerts until cancelled."""
+    """Run the alert job until canceled."""
     alerts = runtime.alerts
     await flush_alerts(runtime)
     for alert in alerts.active():

@@ -1,4 +1,4 @@
-"""The running server as the console sees it: its state, and the tasks that only it can do."""
+"""Implements the console's server status and maintenance tasks."""
 
 import asyncio
 import os
@@ -33,10 +33,9 @@ from hearth.server.upgrades.releases import UpdateChecker
 from hearth.server.workers.reexec import DRY_RUN_TIMEOUT_S, dry_run_error
 
 DOCTOR_TIMEOUT_S = 30
-"""Time for the checks of `hearth doctor`."""
 
 MIN_RENEWAL_AGE_S = 86_400.0
-"""Age below which a certificate is not renewed by hand. Authorities issue only a few each week."""
+"""Newer certificates cannot be renewed manually, because CAs have weekly rate limits."""
 
 
 class DoctorOutput(Struct):
@@ -46,7 +45,7 @@ class DoctorOutput(Struct):
 
 
 class MaintenanceService:
-    """The port `Machine`. It starts the jobs for figures and releases."""
+    """Implements the `Maintenance` port, and starts the statistics and update jobs."""
 
     def __init__(
         self, live: LiveSettings, runtime: Runtime, report: Callable[[], Awaitable[str]]
@@ -141,7 +140,7 @@ class MaintenanceService:
         return msgspec.convert([{"check": args[1], **each} for each in found], list[TaskFinding])
 
     async def _send_test_email(self, address: str) -> TaskFinding:
-        """Send a test email by a connection of its own, which no earlier failure delays."""
+        """Send a test email with a new client, so that earlier failures cause no backoff."""
         config = self._live.config
         server = await asyncio.to_thread(create_smtp_client, config)
         if server is None:
@@ -174,7 +173,7 @@ class MaintenanceService:
         if self._live.config.cluster.address is not None:
             text = "The console cannot restart a cluster."
             return TaskFinding("server", "trouble", text, "Restart one node after the other.")
-        # The server tries its start too, but tells only its log.
+        # The restart does its own dry run, but reports errors only in the log.
         if (error := await asyncio.to_thread(dry_run_error, os.environ, lambda: False)) is not None:
             text = f"The server could not start again, so it keeps running. {error}"
             return TaskFinding("server", "trouble", text)

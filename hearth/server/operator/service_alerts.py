@@ -1,4 +1,4 @@
-"""Connects the clients of outside services to the operators' alerts."""
+"""Turns failures of external services into operator alerts."""
 
 import asyncio
 from contextlib import suppress

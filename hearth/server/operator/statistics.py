@@ -1,4 +1,4 @@
-"""Measures the whole server each minute, and keeps the figures for the graphs of the console."""
+"""Samples server-wide statistics every minute for the console's graphs."""
 
 import asyncio
 import logging
@@ -20,13 +20,13 @@ logger = logging.getLogger(__name__)
 MINUTE_S = 60.0
 
 SAVE_INTERVAL_MINUTES = 10
-"""Minutes between two saves. After a crash, they are a gap in the graphs."""
+"""A crash loses at most this many minutes of samples."""
 
 METRICS_TIMEOUT_S = 5.0
-"""Time for all workers to tell their metrics."""
+"""Timeout for collecting all workers' metrics."""
 
 CACHE_TTL_S = 2.0
-"""Time for which the figures of now are used again."""
+"""How long the current sample is reused."""
 
 _METRIC = re.compile(
     r"^hearth_(processor_seconds_total|resident_bytes|loop_lag(?:_minute)?_seconds) (\S+)$",
@@ -35,7 +35,7 @@ _METRIC = re.compile(
 
 
 class CounterReading(NamedTuple):
-    """The values that only grow, at a monotonic time."""
+    """Cumulative counters at a monotonic time."""
 
     now: float
     processor_s: float
@@ -43,7 +43,7 @@ class CounterReading(NamedTuple):
 
 
 class StatisticsCollector:
-    """The figures of a server. `report` returns the metrics of all workers."""
+    """Collects statistics. `report` returns the metrics of all workers."""
 
     def __init__(self, runtime: Runtime, report: Callable[[], Awaitable[str]]) -> None:
         self._runtime, self._report = runtime, report
@@ -61,7 +61,7 @@ class StatisticsCollector:
         await self._measure(keep=True)
         minutes = 0
         while True:
-            # In the middle of a minute, so that a late measurement still falls into it.
+            # Sample mid-minute, so that a late sample still lands in the right minute.
             delay_s = (MINUTE_S / 2 - self._runtime.clock.wall()) % MINUTE_S
             await asyncio.sleep(delay_s + (MINUTE_S if delay_s < MINUTE_S / 2 else 0))
             try:
@@ -80,7 +80,7 @@ class StatisticsCollector:
             self._history.add(minute, self._runtime.clock.wall())
 
     async def save(self) -> None:
-        """Store the new figures. If the disk is full or the database away, they stay in memory."""
+        """Store new samples. They stay in memory while the disk is full or the database is down."""
         history = self._history
         if keys := set(history.unsaved):
             with suppress(ApiError):
@@ -90,7 +90,7 @@ class StatisticsCollector:
     async def get_series(
         self, step_s: int
     ) -> tuple[StatisticsSample | None, list[StatisticsSample]]:
-        """Return the figures of now, and those of one graph."""
+        """Return the current sample, and the history at one resolution."""
         await self._load()
         clock = self._runtime.clock
         if clock.now() - self._cached[0] >= CACHE_TTL_S:

@@ -1,4 +1,4 @@
-"""Keeps the settings of this process equal to those that operators have stored in the console."""
+"""Keeps this process's configuration in sync with the settings saved in the console."""
 
 import asyncio
 import logging
@@ -31,16 +31,16 @@ from hearth.server.runtime_settings import build_runtime_settings
 logger = logging.getLogger(__name__)
 
 RETRY_DELAY_S = 5.0
-"""Pause after the stored settings could not be read."""
+"""Delay after a failed read of the stored settings."""
 
 _LIVE_FIELDS = (
     "name", "scale", "registration", "application_creators", "applications_per_person",
     "sticker_packs", "discovery", "media", "answer_s", "keep_deleted_s", "guests_check_voice",
 )  # fmt: skip
-"""The fields of `Settings` that follow a change at once."""
+"""The runtime settings that change without a restart."""
 
 _REPOSITORY_ENTRIES = {"backups", "files", "lost+found"}
-"""Names that a folder for backups may have in it."""
+"""The entries that an existing backup directory may contain."""
 
 ChangeHook = Callable[[Config, Config], None]
 """Called with the settings before and after a change."""
@@ -53,14 +53,14 @@ def get_live_settings(runtime: Runtime) -> "LiveSettings":
 
 
 class LiveSettings:
-    """The port `ServerSettings`. `base` are the settings of the file and the environment."""
+    """Implements `ServerSettings`. `base` comes from the config file and the environment."""
 
     def __init__(self, base: Config, runtime: Runtime) -> None:
         self._base, self._runtime = base, runtime
         self.config = base
-        """The settings as they are now."""
+        """The current configuration."""
         self.initial = base
-        """The settings with which this process has started."""
+        """The configuration at startup."""
         self.hooks: list[ChangeHook] = []
         self._stored: dict[str, Any] = {}
         self._errors: dict[str, str] = {}
@@ -69,7 +69,7 @@ class LiveSettings:
 
     @classmethod
     async def open(cls, base: Config, runtime: Runtime) -> "LiveSettings":
-        """Give the runtime its stored settings, and follow their changes."""
+        """Load the stored settings, and subscribe to their changes."""
         live = cls(base, runtime)
         runtime.bus.subscribe(live._on_commit)
         await live._read()
@@ -100,7 +100,7 @@ class LiveSettings:
         fixed, shown = get_locked_settings(self._base), dict[str, SettingInfo]()
         for name in EDITABLE_SETTINGS:
             value = get_setting(self.config, name)
-            # An address in the file can have a token in it.
+            # A URL from the config file can contain a token.
             secret = name in WRITE_ONLY_SETTINGS or (name == "updates.url" and name in fixed)
             shown[name] = SettingInfo(
                 value=value is not None if secret else msgspec.to_builtins(value, enc_hook=str),
@@ -128,7 +128,7 @@ class LiveSettings:
             await asyncio.shield(self._runtime.save([row]))
 
     def _validate(self, values: Mapping[str, Any], stored: Mapping[str, Any]) -> dict[str, str]:
-        """Return the reason for each setting that keeps a change from being stored."""
+        """Return an error message for each invalid setting."""
         after, found = apply_stored(self._base, stored)
         given = {name for name, value in values.items() if value is not None}
         # An earlier fault must not prevent other changes.

@@ -1,6 +1,6 @@
-"""Runs a command of Hearth in a process of its own, with the settings of this server.
+"""Runs a `hearth` subcommand in a child process, with this server's configuration.
 
-The console uses this for work that a command does already, and that loads many modules.
+The console uses this for work that a command already does and that imports many modules.
 """
 
 import asyncio
@@ -13,11 +13,11 @@ from hearth.config import Config, env_var_name
 from hearth.server.upgrades.installation import get_executable
 
 MAX_OUTPUT_BYTES = 1 << 20
-"""Bytes of each output that are read."""
+"""Limit for each of stdout and stderr."""
 
 
 class SubcommandResult(NamedTuple):
-    """The exit code of a command, its output, and its error without the first word."""
+    """A command's exit code, its stdout, and its stderr without the "Error: " prefix."""
 
     code: int
     output: bytes
@@ -25,7 +25,7 @@ class SubcommandResult(NamedTuple):
 
 
 def build_command(config: Config, *args: str) -> list[str]:
-    """Return the command line of `hearth WORDS` for the data and the settings of this server."""
+    """Return the command line of `hearth ARGS` for this server's data and configuration."""
     program, file = get_executable(), config.source.file
     command = [str(program)] if program else [sys.executable, "-m", "hearth"]
     command += [*args, "--data", str(config.server.data)]
@@ -35,9 +35,9 @@ def build_command(config: Config, *args: str) -> list[str]:
 async def run_command(
     config: Config, *args: str, timeout_s: float, detached: bool = False
 ) -> SubcommandResult:
-    """Run `hearth WORDS`. A command that `detached` this server is not killed when it stops."""
+    """Run `hearth ARGS`. A `detached` command survives this server's shutdown."""
     environment = dict(os.environ)
-    if "http.listen" in config.source.names:  # It may come from an option.
+    if "http.listen" in config.source.names:  # It may come from `--listen`.
         environment[env_var_name("http", "listen")] = ",".join(config.http.listen)
     with _memory_file() as output, _memory_file() as errors:
         process = await asyncio.create_subprocess_exec(

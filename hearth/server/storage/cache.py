@@ -29,7 +29,7 @@ KNOWN_HOSTS_FILE = "counters.valkey"
 async def open_cache(
     address: str | None, key: bytes, health: StoreHealth | None = None
 ) -> AsyncGenerator[SharedCache | None]:
-    """Return the shelf at the address of the setting `counters`, if there is one."""
+    """Open the shared cache at the `storage.counters` URL. Yield None if there is none."""
     if address is None:
         yield None
         return
@@ -65,10 +65,7 @@ async def probe_cache(address: str) -> None:
 
 
 async def check_cache(config: Config) -> None:
-    """Raise `StorageOpenError` if the setting is wrong.
-
-    Hosts that were reached before may be away.
-    """
+    """Raise `StorageOpenError` for a bad cache URL. Previously reached hosts may be down."""
     address, marker = config.storage.counters, config.server.data / KNOWN_HOSTS_FILE
     if address is None:
         return
@@ -86,7 +83,7 @@ async def check_cache(config: Config) -> None:
 
 
 def start_counter_sync(config: Config, runtime: Runtime, metrics: Metrics) -> StoreHealth:
-    """Continue the counts of earlier owners, and save them for later ones, in the background."""
+    """Load the previous leader's counters, and keep saving them for the next one."""
     health = StoreHealth()
 
     async def sync() -> None:
@@ -105,7 +102,7 @@ def start_counter_sync(config: Config, runtime: Runtime, metrics: Metrics) -> St
 
 
 async def save_sessions(config: Config, gateway: Gateway, worker: int) -> None:
-    """Save the sessions of a worker, because the whole server stops."""
+    """Save a worker's sessions at a full shutdown."""
     async with open_cache(config.storage.counters, gateway.runtime.settings.key) as cache:
         await saved_sessions.save(gateway, saved_sessions.path(config.server.data, worker), cache)
 

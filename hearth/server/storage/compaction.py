@@ -42,7 +42,7 @@ POLL_INTERVAL_S = 3600.0
 EXPECTED_ERRORS = ApiError, StorageFullError, StorageOpenError, OSError, lmdb.Error, sqlite3.Error
 
 CompactFile = Callable[[int], Awaitable[None]]
-"""Compacts one file, and leaves so many bytes of its disk free."""
+"""Compacts one file. The argument is the disk space to keep free, in bytes."""
 
 
 class DataCompactor:
@@ -114,7 +114,7 @@ class DataCompactor:
 
 
 async def finish_pending(runtime: Runtime) -> None:
-    """Do now what background jobs still have to delete."""
+    """Complete the deletions that are still queued for background jobs."""
     await finish_deletions(runtime)
     await sweep_all(runtime)
     await erase_expired(runtime)

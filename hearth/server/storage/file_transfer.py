@@ -1,4 +1,4 @@
-"""Finishes a move of files in a running server: copies what the old place got meanwhile."""
+"""Finishes a live file transfer by copying what the old backend has received since."""
 
 import asyncio
 import logging
@@ -39,21 +39,18 @@ logger = logging.getLogger(__name__)
 ALERT_KEY = "file-move"
 
 POLL_INTERVAL_S = 0.1
-"""Interval at which the server looks whether workers with the earlier settings have ended."""
+"""How often to check whether the workers with the old settings have exited."""
 
 MIN_RETRY_DELAY_S, MAX_RETRY_DELAY_S = 1.0, 60.0
-"""Pause before another attempt. It doubles after each failure."""
+"""Bounds of the exponential backoff."""
 
 
 async def finish_file_transfer(runtime: "Runtime", config: Config, previous: str) -> None:
-    """Bring the last files from `previous` to the place of the settings.
-
-    Retry until that is done.
-    """
+    """Copy the remaining files from `previous` to the configured backend, with retries."""
     files, delay_s = config.storage.files, MIN_RETRY_DELAY_S
     while True:
         try:
-            # Backups and the deletion of unused files know one place only, so they wait.
+            # Backups and garbage collection support only one backend, so they wait.
             async with runtime.files.gc_lock:
                 await _finish(runtime, config, previous)
             break
@@ -106,7 +103,7 @@ async def _ingest_uploads(runtime: "Runtime", previous: S3Bucket) -> None:
 def open_endpoint(
     config: Config, backend: str, stack: AsyncExitStack | None = None
 ) -> TransferEndpoint:
-    """Return a place for a copy. To write to it, pass the stack that closes it."""
+    """Open one end of a transfer. To write to it, pass the stack that will close it."""
     if backend != DISK:
         return S3Endpoint(S3Bucket(get_bucket_location(config.storage, backend)))
     path, reserve_bytes = config.server.data / "blobs", config.storage.reserve_bytes

@@ -1,4 +1,4 @@
-"""Opens the place of people's files: the disk, or a bucket."""
+"""Opens the file storage backend: the local disk or an S3 bucket."""
 
 import asyncio
 import logging
@@ -38,13 +38,11 @@ if TYPE_CHECKING:
 logger = logging.getLogger(__name__)
 
 STARTUP_TIMEOUT_S = 5.0
-"""Time for a known bucket to answer at the start. Afterwards the server starts without it."""
+"""How long startup waits for a known bucket before it continues without it."""
 
 
 class FileStorage(Struct, frozen=True):
-    """The files of a process: `current` is the place of the settings, `previous` that before a
-    move.
-    """
+    """A process's file storage. `previous` is the old backend during a transfer."""
 
     blobs: BlobStore
     current: "DiskBlobStore | S3BlobStore"
@@ -56,7 +54,7 @@ class FileStorage(Struct, frozen=True):
         return None if isinstance(self.current, DiskBlobStore) else self.current.bucket
 
     def attach(self, runtime: "Runtime", storage: StorageConfig) -> None:
-        """Give a runtime what only a bucket has: data exports, alerts and signed addresses."""
+        """Set up the bucket-only features: export storage, alerts and presigned URLs."""
         current, blobs, previous = self.current, self.blobs, self.previous
         if not isinstance(current, DiskBlobStore):
             from hearth.server.operator.service_alerts import alert_reporter
@@ -91,10 +89,10 @@ class FileStorage(Struct, frozen=True):
 async def open_files(
     config: Config, metadata: SqlMetadataStore, wall: Callable[[], float], keep_until: float = 0.0
 ) -> FileStorage:
-    """Return the files of a server. If the settings name a prepared place, begin the move to it.
+    """Open the file storage, and begin a prepared transfer if its target is configured.
 
-    A bucket keeps unused files until the Unix time `keep_until`, for the snapshot of another node.
-    Raises `StorageOpenError` if the settings name another place than the one that has the files.
+    A bucket keeps unused files until the Unix time `keep_until`, for another node's snapshot.
+    Raises `StorageOpenError` if the configured backend is not the one that has the files.
     """
     data, storage = config.server.data, config.storage
     transfer = get_active_transfer(data)
@@ -129,7 +127,7 @@ def open_worker_files(
     temp_dir: str,
     hold: Callable[[bytes], Awaitable[None]],
 ) -> FileStorage:
-    """Return the files in a worker beside the owner, which alone deletes them."""
+    """Open the file storage in a worker. Only the leader deletes files."""
     data, files = config.server.data, config.storage.files
     current = _open_secondary(config, files, metadata, wall, temp_dir, hold)
     transfer = get_active_transfer(data)
@@ -140,9 +138,9 @@ def open_worker_files(
 
 
 def _requested_transfer(config: Config) -> FileTransfer | None:
-    """Return the prepared move if the settings name its target.
+    """Return the prepared transfer if its target is configured.
 
-    The nodes of a cluster cannot move: each of them knows only its own data directory.
+    Clusters do not support live transfers, because each node sees only its own data directory.
     """
     transfer = get_prepared_transfer(config.server.data)
     if (
@@ -182,7 +180,7 @@ def _open_secondary(
     temp_dir: str,
     hold: Callable[[bytes], Awaitable[None]] | None = None,
 ) -> "DiskBlobStore | S3BlobStore":
-    """Return the files of a place, for a process that deletes none of them."""
+    """Open a backend for a process that never deletes files."""
     data, storage = config.server.data, config.storage
     reserve_bytes = storage.reserve_bytes
     if backend == DISK:
@@ -209,7 +207,7 @@ def _open_secondary(
 
 
 def register_bucket_metrics(metrics: Metrics, bucket: "S3Bucket") -> None:
-    """Show the requests to the bucket that has the files."""
+    """Register the bucket's request metrics."""
     metrics.register("hearth_bucket_requests_total", "counter", "Requests to the bucket for files.",
                  lambda: bucket.requests)  # fmt: skip
     metrics.register("hearth_bucket_failures_total", "counter",
@@ -220,7 +218,7 @@ def register_bucket_metrics(metrics: Metrics, bucket: "S3Bucket") -> None:
 
 
 def get_bucket_location(storage: StorageConfig, files: str) -> "BucketLocation":
-    """Return a place such as `s3://bucket/prefix` with the key from the settings."""
+    """Combine a URL such as `s3://bucket/prefix` with the configured credentials."""
     from hearth.store.files.bucket_location import BucketLocation
 
     if storage.s3_key_id is None or storage.s3_secret is None:

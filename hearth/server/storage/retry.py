@@ -1,4 +1,4 @@
-"""Opens the stores at the start, and waits for storage servers that are away."""
+"""Retries opening the stores while a storage server is unreachable."""
 
 import asyncio
 import logging
@@ -15,21 +15,17 @@ T = TypeVar("T")
 logger = logging.getLogger(__name__)
 
 MIN_RETRY_DELAY_S, MAX_RETRY_DELAY_S = 0.5, 10.0
-"""Seconds between attempts: the first pause, and the last."""
+"""Bounds of the exponential backoff."""
 
 LEADER_TIMEOUT_S = 20.0
-"""Seconds that the owner of a cluster tries. Perhaps only this node cannot reach the servers, so
-another one should own the cluster then."""
+"""How long a cluster's leader retries before it yields to a node that may have access."""
 
 _LOG_INTERVAL_S = 60.0
-"""Seconds between two lines in the log with the same reason."""
+"""Minimum interval between identical log lines."""
 
 
 async def connect_with_retry(connect: Callable[[], Awaitable[T]]) -> T:
-    """Return the result of `connect`.
-
-    While it raises `StorageUnreachableError`, try again after pauses.
-    """
+    """Call `connect`, retrying with backoff on `StorageUnreachableError`."""
     delay_s, reason = MIN_RETRY_DELAY_S, ""
     while True:
         try:
@@ -48,10 +44,9 @@ async def enter_with_retry(
     stop: asyncio.Event,
     timeout_s: float = inf,
 ) -> T | None:
-    """Enter the context that `open_context` returns, which `stack` then closes.
+    """Enter `open_context()` on `stack`, retrying on `StorageUnreachableError`.
 
-    While it raises `StorageUnreachableError`, try again after growing pauses. Return None once
-    `stop` is set. After `timeout_s`, raise the error instead.
+    Return None once `stop` is set. After `timeout_s`, raise the last error.
     """
     deadline = time.monotonic() + timeout_s
     delay_s, logged_at, reason = MIN_RETRY_DELAY_S, 0.0, ""

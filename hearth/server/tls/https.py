@@ -1,4 +1,4 @@
-"""The owner's work around HTTPS: the ports for plain HTTP, renewals, and alerts about the end."""
+"""The leader's HTTPS duties: plain HTTP ports, certificate renewal and expiry alerts."""
 
 import asyncio
 from typing import TYPE_CHECKING
@@ -21,16 +21,16 @@ if TYPE_CHECKING:
 
 
 FIRST_CERT_TIMEOUT_S = 30.0
-"""Maximum time that a server without a valid certificate waits for one before it says `ready`."""
+"""How long startup waits for a first certificate before it reports `ready`."""
 
 POLL_INTERVAL_S = 5.0
-"""Interval at which the end of a certificate from files is compared with the clock."""
+"""How often to check a manually managed certificate for expiry."""
 
 
 def _create_plain_listeners(
     plain: PlainHttpApp, rest: HttpApp, main: HttpServer
 ) -> PlainHttpListeners:
-    """Return ports on which `plain` answers. They share the limits of `main`."""
+    """Return listeners for `plain` that share the connection limits of `main`."""
     http = HttpServer(
         plain.handle,
         limiter=main.limiter,
@@ -43,7 +43,7 @@ def _create_plain_listeners(
 
 
 class HttpsManager:
-    """Looks after the certificate of a server, if it has one. In a cluster, `node` shares it."""
+    """Manages the server's certificate, if any. In a cluster, `node` distributes it."""
 
     def __init__(
         self, config: Config, rest: HttpApp, http: HttpServer, node: "NodeTls | None"
@@ -59,7 +59,7 @@ class HttpsManager:
         self._task: asyncio.Task[None] | None = None
 
     async def open(self, certificate: ServerCertificate | None) -> None:
-        """Begin the work for the certificate of the listeners. Raises BadCertificate, OSError."""
+        """Start renewing or monitoring the certificate. Raises BadCertificate, OSError."""
         config, runtime, node = self._config, self._runtime, self._node
         self.certificate = certificate
         if certificate is None:
@@ -98,7 +98,7 @@ class HttpsManager:
                 wait.cancel()
 
     async def close(self) -> None:
-        """End the work, and close the ports."""
+        """Stop the background task, and close the listeners."""
         if self._task is not None:
             self._task.cancel()
             await asyncio.wait([self._task])
@@ -117,7 +117,7 @@ def create_trust_page(config: Config) -> TrustPage:
 
 
 async def _watch_expiry(runtime: Runtime, certificate: ServerCertificate) -> None:
-    """Alert the operators while the end of a certificate from files is near."""
+    """Alert the operators when a manually managed certificate is about to expire."""
     while True:
         text = expiry_text(certificate.not_after, runtime.clock.wall())
         if text is None:

@@ -1,4 +1,4 @@
-"""The two sources of a certificate for `names`: an authority with ACME, and the server's own."""
+"""Certificate issuers for `tls.names`: an ACME CA, or the local CA."""
 
 import asyncio
 import logging
@@ -26,11 +26,11 @@ ACCOUNT_KEY_FILE = "tls/account.key"
 """File in the data directory with the key of the ACME account."""
 
 REQUEST_TIMEOUT_S, ORDER_TIMEOUT_S = 30.0, 300.0
-"""Time for one request to the authority, and for all requests of one try."""
+"""Timeouts for one request and for a whole order."""
 
 
 class IssuanceError(Exception):
-    """No certificate came. The text says why, and `remedy` what the operator can do."""
+    """No certificate was issued. `remedy` says what the operator can do."""
 
     def __init__(
         self, text: str, remedy: str, *, validation: bool = False, wait_s: float = 0.0
@@ -40,7 +40,7 @@ class IssuanceError(Exception):
 
 
 class LocalIssuer:
-    """The authority of this server, which is created at its first use. Raises BadCertificate."""
+    """Issues from the local CA, which is created on first use. Raises BadCertificate."""
 
     def __init__(self, config: Config) -> None:
         self.hosts = config.tls.hosts
@@ -54,7 +54,7 @@ class LocalIssuer:
         return self._authority.issue(self.hosts)
 
     async def window(self, certificate: x509.Certificate) -> tuple[float, float] | None:
-        """Return None: this authority has no wish for the time of a renewal."""
+        """Return None: the local CA suggests no renewal window."""
         return None
 
 
@@ -92,7 +92,7 @@ class AcmeIssuer:
         )
 
     async def window(self, certificate: x509.Certificate) -> tuple[float, float] | None:
-        """Return when the authority wants a renewal, if it tells that. Raises NotIssued."""
+        """Return the CA's suggested renewal window, if any. Raises NotIssued."""
         async with self._open_client() as acme:
             return await acme.get_renewal_window(certificate)
 
@@ -130,7 +130,7 @@ class AcmeIssuer:
             ) from None
 
     def _load_credentials(self) -> tuple[x509_util.PrivateKey, ssl.SSLContext]:
-        """Return the key of the account, and the authorities that the directory can have."""
+        """Return the account key, and the TLS context that verifies the ACME server."""
         root, file = self._config.tls.acme_root, self._config.server.data / ACCOUNT_KEY_FILE
         try:
             trust = ssl.create_default_context(cafile=root)
@@ -140,7 +140,7 @@ class AcmeIssuer:
         try:
             return x509_util.read_key(file.read_bytes()), trust
         except (FileNotFoundError, ValueError):
-            # An account holds nothing that a new one lacks.
+            # A new account is as good as the lost one.
             key = x509_util.generate_key()
             write_atomically(file, x509_util.key_pem(key))
             return key, trust

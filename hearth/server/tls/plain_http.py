@@ -11,11 +11,11 @@ from hearth.util.tasks import BackgroundTasks
 logger = logging.getLogger(__name__)
 
 CLOSE_TIMEOUT_S = 1.0
-"""Time for requests by plain HTTP to finish when their ports close."""
+"""Time for requests in flight when the listeners close."""
 
 
 class PlainHttpListeners:
-    """Ports beside those of `listen`, on which `http` answers."""
+    """Listeners for `http`, in addition to those of `http.listen`."""
 
     def __init__(self, http: HttpServer, tasks: BackgroundTasks) -> None:
         self._http, self._tasks = http, tasks

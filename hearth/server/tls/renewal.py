@@ -29,17 +29,17 @@ from hearth.util.atomic_write import write_atomically
 logger = logging.getLogger(__name__)
 
 POLL_INTERVAL_S = 60.0
-"""Maximum time between two looks at the clock, which can jump."""
+"""Maximum sleep between checks, because the wall clock can jump."""
 
 RENEWAL_INFO_INTERVAL_S = 6 * 3600.0
 """Interval at which the authority is asked when to renew."""
 
 MIN_RENEWAL_INTERVAL_S = 3600.0
-"""Pause after a renewal. Without it, a wrong clock would order certificates without end."""
+"""Keeps a wrong clock from causing an endless series of orders."""
 
 
 class CertificateRenewer:
-    """Keeps the file of the certificate valid. `reload` lets the listeners load it at once."""
+    """Keeps the certificate file valid. `reload` makes the listeners use a new one."""
 
     def __init__(
         self,
@@ -52,17 +52,17 @@ class CertificateRenewer:
         self._runtime, self._issuer, self._reload = runtime, issuer, reload
         self._now, self._wall = runtime.clock.now, runtime.clock.wall
         self._header = f"Issued by {issuer.name}\n".encode()
-        """The first line of the file. Another issuer in the settings needs a new certificate."""
+        """The file's first line, which detects a change of issuer."""
         self._certificate = self._read()
         self._window: tuple[float, float] | None = None
         self._window_refresh_at = self._retry_at = -inf
         self.failure = read_failure(self._data)
         if self.failure is not None:
-            # A restart often follows a repair, so it shortens the pause.
+            # A restart often follows a fix, so it shortens the backoff.
             left_s = self.failure.wall + MIN_RETRY_DELAY_S - self._wall()
             self._retry_at = self._now() + min(left_s, MIN_RETRY_DELAY_S)
         self._waiters: list[asyncio.Future[RenewalFailure | None]] = []
-        """Operators who wait for a renewal before its time."""
+        """Callers that wait for a forced renewal."""
         self._requested = asyncio.Event()
         self.attempted = asyncio.Event()
         """Set once there is a valid certificate, or a try has failed."""
@@ -91,7 +91,7 @@ class CertificateRenewer:
         return self._wall() + max(self._wait_s(), 0.0)
 
     async def renew_now(self) -> RenewalFailure | None:
-        """Order a certificate before its time; return the failure, if there is one."""
+        """Force a renewal, and return its failure, if any."""
         self._waiters.append(waiter := asyncio.get_running_loop().create_future())
         self._requested.set()
         return await waiter
@@ -128,7 +128,7 @@ class CertificateRenewer:
         if self._waiters:
             hosts = self._hosts
             await self._renew()
-            # If the names have changed meanwhile, the next look renews again.
+            # If the names changed during the order, the next poll renews again.
             while self._waiters and hosts == self._hosts:
                 if not (waiter := self._waiters.pop()).done():
                     waiter.set_result(self.failure)
@@ -158,7 +158,7 @@ class CertificateRenewer:
             (self._data / FAILURE_FILE).unlink()
 
     def _read(self) -> x509.Certificate | None:
-        """Return the stored certificate if it is whole, and fits the settings."""
+        """Return the stored certificate if it is intact and matches the configuration."""
         try:
             pem = (self._data / ISSUED_CERT_FILE).read_bytes()
             certificate, key = x509.load_pem_x509_certificate(pem), x509_util.read_key(pem)
@@ -170,7 +170,7 @@ class CertificateRenewer:
         return certificate if fits and certificate.public_key() == key.public_key() else None
 
     async def _refresh_window(self) -> None:
-        """Learn when the authority wants a renewal. It asks for an early one before it revokes."""
+        """Refresh the renewal window. The CA moves it forward before a revocation."""
         if self._certificate is None or self._now() < self._window_refresh_at:
             return
         self._window_refresh_at = self._now() + RENEWAL_INFO_INTERVAL_S
@@ -215,7 +215,7 @@ class CertificateRenewer:
         logger.warning("no new certificate retry_s=%d reason=%s", delay_s, error)
 
     async def _update_alert(self) -> None:
-        """Tell the operators of a failure once the end is near."""
+        """Raise an alert if renewal has failed and the certificate is about to expire."""
         text = None
         if self.failure is not None and self._certificate is None:
             text = f"There is no certificate for {', '.join(self._hosts)}."

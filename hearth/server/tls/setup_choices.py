@@ -1,4 +1,4 @@
-"""The four ways to reach a server that its setup page offers, and the settings of each."""
+"""The four network modes that the setup page offers, and the settings for each."""
 
 import json
 from collections.abc import Collection
@@ -31,11 +31,11 @@ _FILE_HEADER = """\
 
 
 class InvalidChoiceError(Exception):
-    """A choice that cannot work. The text is the name of the reason, which the page explains."""
+    """A choice that cannot work. The message is a reason code, which the page translates."""
 
 
 class SetupPlanner:
-    """The choices on this machine. The server itself has `own_ports` now, and will free them."""
+    """Turns a choice into settings. `own_ports` count as free: the server will release them."""
 
     def __init__(self, config: Config, own_ports: Collection[int]) -> None:
         self._config, self._setup = config, config.setup
@@ -43,12 +43,12 @@ class SetupPlanner:
         self._bind_host = config.setup.host or wildcard_host()
 
     def check_port(self, port: int | None = None) -> PortConflict | None:
-        """Return why the server cannot have a port. The default is that for HTTPS."""
+        """Return why a port is unavailable. The default is the HTTPS port."""
         port = port or self._setup.https_port
         return None if port in self._own_ports else check_port(self._bind_host, port)
 
     def build_values(self, mode: SetupMode, raw_host: str) -> ConfigValues:
-        """Return the settings of a way, for the host that somebody typed. Raises Unfit."""
+        """Return the settings for a mode and an entered host. Raises `InvalidChoiceError`."""
         host, setup = self._validate_host(mode, raw_host), self._setup
         if mode == "proxy":
             return {
@@ -57,7 +57,7 @@ class SetupPlanner:
                     "public_url": f"https://{host}",
                     "trusted_proxies": [LOOPBACK, "::1"],
                 },
-                # Media cannot pass a proxy for HTTP.
+                # Media cannot pass through an HTTP proxy.
                 "voice": {"udp": format_host_port(self._bind_host, setup.port)},
             }
         secure = [setup.https_port, *(FALLBACK_PORTS if mode == "home" else ())]
@@ -76,7 +76,7 @@ class SetupPlanner:
             and parse_ip(host) is not None
             and host != (own := setup.host or local_ipv4())
         ):
-            # The address is forwarded to this machine, so the media server cannot find it.
+            # The address is behind NAT, so the media server cannot detect it.
             values["voice"] = {"addresses": [host, own]}
         return values
 
@@ -97,7 +97,7 @@ class SetupPlanner:
             is_valid = is_address if mode == "address" else not is_address and "." in host
         if not is_valid:
             raise InvalidChoiceError(mode)
-        # Private authorities can vouch for private hosts.
+        # Private CAs can issue certificates for private hosts.
         is_public = (
             mode in ("domain", "address") and self._config.tls.acme_directory == LETS_ENCRYPT
         )
@@ -110,13 +110,13 @@ def store_choice(config: Config, values: ConfigValues) -> None:
     """Keep the settings of a choice for all later starts. Raises OSError."""
     lines = [_FILE_HEADER]
     for section, table in values.items():
-        # TOML writes these texts and lists as JSON does.
+        # These strings and lists have the same syntax in TOML and JSON.
         lines += [f"[{section}]", *(f"{key} = {json.dumps(table[key])}" for key in table), ""]
     write_atomically(config.server.data / SETUP_CHOICE_FILE, "\n".join(lines).encode())
 
 
 def infer_choice(config: Config) -> tuple[SetupMode, str] | None:
-    """Return the way and the host that these settings came from, or None before a choice."""
+    """Return the mode and host behind this configuration, or None before a choice."""
     host = urlsplit(config.http.public_url or "").hostname
     if host is None:
         return None

@@ -1,7 +1,7 @@
-"""The server's side of the setup page: it answers the holder of the claim link, and nobody else.
+"""The setup page's back end, which serves only the holder of the claim link.
 
-Other machines reach only this page, on a port of its own. A choice is stored as settings, and the
-process then opens the server again with them. The port closes when the first account exists.
+Other machines can reach only this page, on a separate port. A choice is saved as settings, and the
+server then reopens with them. The port closes once the first account exists.
 """
 
 import asyncio
@@ -37,11 +37,11 @@ from hearth.util.hosts import format_host_port, format_origin, is_private
 logger = logging.getLogger(__name__)
 
 POLL_INTERVAL_S = 1.0
-"""Interval at which the server looks whether the setup has ended."""
+"""How often to check whether setup is complete."""
 
 
 class SetupRequest(Struct):
-    """A request of the page. Without a way, it only asks for the state."""
+    """A request from the page. Without `way`, it only polls the state."""
 
     code: Annotated[str, Meta(max_length=100)]
     way: SetupMode | None = None
@@ -58,7 +58,7 @@ class BlockedPort(Struct):
 
 
 class SetupChoice(Struct):
-    """The present choice, and how far the server is with it."""
+    """The current choice and its progress."""
 
     way: SetupMode
     host: str
@@ -110,7 +110,7 @@ class SetupPage:
         self._next: SetupChoice | None = None
         """The choice that the next run applies."""
         self._opened = asyncio.Event()
-        """A page that waits for its choice asks as soon as a port is open, which is earlier."""
+        """Holds back requests from a polling page, which can arrive before `open` has run."""
 
     async def open(
         self,

@@ -1,4 +1,4 @@
-"""Finds out how this Hearth was installed, which decides how it gets a new version."""
+"""Detects how Hearth was installed, which determines how to upgrade it."""
 
 import os
 from contextlib import suppress
@@ -13,7 +13,7 @@ _PACKAGE_DIR = Path(__file__).absolute().parents[2]
 
 
 def get_executable() -> Path | None:
-    """Return the one file that this program is, or None if it was installed in another way."""
+    """Return the path of the single-file executable, or None for other installations."""
     path = os.environ.get(EXECUTABLE_ENV)
     return Path(path) if path else None
 

@@ -1,4 +1,4 @@
-"""Makes the snapshot before a migration, and deletes it in time."""
+"""Startup checks, and the snapshot that precedes a migration."""
 
 import asyncio
 from contextlib import suppress
@@ -25,9 +25,7 @@ if TYPE_CHECKING:
 
 
 def require_expected_data(config: Config) -> None:
-    """Raise `StorageOpenError` if the settings forbid a new server, and the data directory is
-    empty.
-    """
+    """Raise `StorageOpenError` if `expect_data` is set and the data directory is empty."""
     data = config.server.data
     if config.server.expect_data and config.cluster.address is None and not has_data(data):
         raise StorageOpenError(
@@ -38,9 +36,9 @@ def require_expected_data(config: Config) -> None:
 
 
 async def prepare_migration(config: Config, wall: float, agent: "NodeAgent | None") -> float:
-    """Make a snapshot if opening the data will change their form. The caller holds their lock.
+    """Take a snapshot if opening the data will migrate it. The caller holds the lock.
 
-    Return the Unix time until which a node of the cluster of `agent` has a snapshot, or 0. Raises
+    Return the Unix time until which some node of the cluster keeps a snapshot, or 0. Raises
     `StorageFullError`, `StorageOpenError`, `StorageUnreachableError`, OSError.
     """
     data = config.server.data
@@ -59,7 +57,7 @@ async def prepare_migration(config: Config, wall: float, agent: "NodeAgent | Non
 
 
 def _take_snapshot(config: Config, metadata: StoredMetadata, wall: float) -> bool:
-    """Make the snapshot if one is needed and wanted. Return whether the data will change form."""
+    """Take the snapshot if it is needed and enabled. Return whether a migration is pending."""
     data, storage = config.server.data, config.storage
     snapshot.require_no_rollback(data)
     snapshot.clean_up(data)
@@ -72,9 +70,7 @@ def _take_snapshot(config: Config, metadata: StoredMetadata, wall: float) -> boo
 
 
 def preflight_upgrade(config: Config) -> None:
-    """Raise `StorageFullError` if this version could not start for want of room for its
-    snapshot.
-    """
+    """Raise `StorageFullError` if there is no space for the pre-migration snapshot."""
     metadata = StoredMetadata(config.server.data, config.storage.metadata)
     with suppress(StorageUnreachableError):  # A start waits for the database.
         # Nodes that cannot become the owner have no copy of the messages, and make no snapshot.

@@ -1,4 +1,4 @@
-"""Looks for newer versions each day, and installs one when an operator asks for it."""
+"""Checks for updates daily, and installs one at an operator's request."""
 
 import asyncio
 import logging
@@ -42,9 +42,9 @@ logger = logging.getLogger(__name__)
 UPDATE_ALERT, OPT_IN_ALERT = "update", "update-off"
 
 DOWNLOAD_DIR = "release.part"
-"""Folder of the data directory that has a release until it is installed.
+"""Holds a downloaded release until it is installed.
 
-Each start deletes it, so its name must be none that operators give their own folders.
+Startup deletes this directory, so its name must not clash with an operator's own.
 """
 
 INSTALL_TIMEOUT_S = 900.0
@@ -57,7 +57,7 @@ _ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64"}
 
 
 def get_release_route(config: Config) -> PolicyOrProxy:
-    """Return the way to the page of releases."""
+    """Return the proxy or the outbound policy for update requests."""
     outside = config.outside
     if "updates.url" not in config.source.stored:
         return outside.proxy
@@ -82,7 +82,7 @@ async def offer_checks(runtime: Runtime, url: str | None) -> None:
 
 
 class UpdateChecker:
-    """The newest release, as far as this server has heard of one."""
+    """Tracks the latest known release."""
 
     def __init__(self, live: LiveSettings, runtime: Runtime) -> None:
         self._live, self._runtime = live, runtime
@@ -135,9 +135,9 @@ class UpdateChecker:
             return []
 
     async def state(self) -> UpdatesState:
-        """Return what the last look found, and whether a rollback is possible."""
+        """Return the result of the last check, and whether a rollback is possible."""
         config = self._live.config
-        if self._previous is None:  # This reads two programs, so it is done once.
+        if self._previous is None:  # This hashes two executables, so do it only once.
             inspect = asyncio.to_thread(lambda: (_previous_version(), _can_roll_back(config)))
             self._previous = self._runtime.tasks.start(inspect, name="previous")
         (version, can_roll_back), until = await asyncio.shield(self._previous), None

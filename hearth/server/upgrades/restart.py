@@ -1,8 +1,8 @@
-"""Lets a server continue as the program that is installed now, with the settings of now.
+"""Restarts the server in place, with the installed version and the current configuration.
 
-`hearth upgrade` sends `RESTART_SIGNAL` to the process behind the admin socket, and the console lets
-that process send it to itself. The process keeps its ID and its inherited sockets, so systemd
-notices nothing.
+`hearth upgrade` sends `RESTART_SIGNAL` to the process behind the admin socket; from the console,
+that process signals itself. The PID and inherited sockets survive the exec, so systemd notices
+nothing.
 """
 
 import asyncio
@@ -19,7 +19,7 @@ logger = logging.getLogger(__name__)
 RESTART_SIGNAL = signal.SIGUSR2
 
 RECOVERY_SIGNAL = signal.SIGUSR1
-"""Stops all workers at once, and restarts after the order in the data directory: `going_back`."""
+"""Stops all workers, runs `apply_recovery`, and restarts."""
 
 _LISTEN_FDS_START = 3
 """The descriptor of the first inherited socket; see sd_listen_fds(3)."""
@@ -28,16 +28,14 @@ _restart_requested, _recovery_requested = asyncio.Event(), asyncio.Event()
 
 
 def install_handlers(stopping: asyncio.Event, stop: Callable[[], None], *, is_worker: bool) -> None:
-    """Restart at `RESTART_SIGNAL`: a single process calls `stop`, and a worker tells its
-    launcher.
-    """
+    """Handle the restart signals. A single process calls `stop`; a worker forwards them."""
     loop, supervisor_pid = asyncio.get_running_loop(), os.getppid()
 
     def restart() -> None:
         if is_worker:
             os.kill(supervisor_pid, signal.SIGHUP)
         else:
-            # The trial also unpacks the new program, while this one still serves.
+            # The dry run also unpacks the new executable while this one still serves.
             preflight = loop.run_in_executor(None, dry_run_error, os.environ, stopping.is_set)
             preflight.add_done_callback(on_preflight_done)
 
@@ -62,7 +60,7 @@ def install_handlers(stopping: asyncio.Event, stop: Callable[[], None], *, is_wo
 
 
 def request_restart(*, recovery: bool = False) -> None:
-    """Start the program anew at the end of `exec_on_restart`."""
+    """Re-execute when the `exec_on_restart` block ends."""
     _restart_requested.set()
     if recovery:
         _recovery_requested.set()
@@ -74,14 +72,14 @@ def is_recovery_requested() -> bool:
 
 
 def cancel() -> None:
-    """Stay stopped, although a restart has begun."""
+    """Cancel a requested restart."""
     _restart_requested.clear()
     _recovery_requested.clear()
 
 
 @contextmanager
 def exec_on_restart() -> Generator[None]:
-    """Start the program anew after the block, if the server in it has stopped for a restart."""
+    """Re-execute this process after the block, if a restart was requested."""
     is_passed = os.environ.get("LISTEN_PID") == str(os.getpid())
     count = int(os.environ.get("LISTEN_FDS", "0")) if is_passed else 0
     spares = [os.dup(_LISTEN_FDS_START + i) for i in range(count)]  # The server closes its sockets.

@@ -13,7 +13,7 @@ DAY_S = 86_400.0
 
 
 async def run_snapshot_expiry(config: Config) -> None:
-    """Delete the snapshot in time on a node that is not the owner, until cancelled."""
+    """Expire the snapshot on a standby node, until canceled."""
     while True:
         work = asyncio.create_task(asyncio.to_thread(expire_snapshot, config, time.time()))
         try:
@@ -26,7 +26,7 @@ async def run_snapshot_expiry(config: Config) -> None:
 
 
 def expire_snapshot(config: Config, wall: float) -> None:
-    """Delete an old snapshot: it has messages and accounts that people have deleted since."""
+    """Delete an expired snapshot, because it retains data that users have since deleted."""
     data = config.server.data
     snapshot.clean_up(
         data

@@ -1,4 +1,4 @@
-"""Encrypts and decrypts files in the format of `age`, and makes and reads its keys."""
+"""File encryption and key handling in the `age` format."""
 
 import hashlib
 import hmac
@@ -17,7 +17,6 @@ from hearth.store.free_space import NO_SPACE_ERRNOS, disk_full_error
 _rage: Any = import_module("pyrage")  # It has no type annotations.
 
 PRIVATE_KEY_PREFIX = "AGE-SECRET-KEY-"
-"""The start of a private key."""
 
 _BECH32_ALPHABET = "qpzry9x8gf2tvdw0s3jn54khce6mua7l"
 _BECH32_GENERATOR = (0x3B6A57B2, 0x26508E6D, 0x1EA119FA, 0x3D4233DD, 0x2A1462B3)
@@ -71,17 +70,18 @@ def read_private_keys(file: BinaryIO, name: str) -> list[str]:
 
 
 class FileKeyring:
-    """Names and second keys for people's files, made from the server's secret and a file's hash.
+    """Derives each file's object name and second key from the server secret and its hash.
 
-    The server can therefore open a file at the place only while it knows the hash, which it forgets
-    with the file. The place learns no hashes, so it cannot look for known files.
+    The server can therefore decrypt a backed-up file only while it knows the hash, which it forgets
+    when the file is deleted. The destination never sees hashes, so it cannot search for known
+    files.
     """
 
     def __init__(self, secret: bytes, public_keys: Sequence[str]) -> None:
         self._secret = secret
         self.public_keys = tuple(sorted(set(public_keys)))
         self.server = self._derive("server").hex()
-        """The name of the server that has this secret."""
+        """The server's ID, derived from its secret."""
 
     def name(self, hash: str) -> str:
         """Return the name of a file at the place. It changes with the public keys."""
@@ -96,7 +96,7 @@ class FileKeyring:
 
 
 def _bech32(prefix: str, key: bytes) -> str:
-    """Return a key of 32 bytes as text. `pyrage` takes keys in no other form."""
+    """Encode a 32-byte key in Bech32, the only format that `pyrage` accepts."""
     bits = int.from_bytes(key) << 4
     values = [bits >> shift & 31 for shift in range(255, -1, -5)]
     head = [*(ord(each) >> 5 for each in prefix), 0, *(ord(each) & 31 for each in prefix)]
@@ -112,7 +112,7 @@ def _bech32(prefix: str, key: bytes) -> str:
 def encrypt(
     plain: Iterable[bytes], target: Path, public_keys: Sequence[str], copier: FileCopier
 ) -> tuple[FileDigest, FileDigest]:
-    """Write the new file `target`. Return size and hash of the plain bytes, and of the file."""
+    """Encrypt into the new file `target`. Return the plaintext and ciphertext digests."""
     recipients = [_rage.x25519.Recipient.from_str(key) for key in public_keys]
     with _create_file(target) as file:
         stream = _HashingStream(iter(plain), file, copier)
@@ -126,10 +126,7 @@ def encrypt(
 def decrypt(
     source: Path, target: Path | None, private_keys: Sequence[str], copier: FileCopier
 ) -> FileDigest:
-    """Write the new file `target`, if there is one. Return size and hash of the plain bytes.
-
-    Raises `DecryptionError`.
-    """
+    """Decrypt into `target`, if given. Return the plaintext digest. Raises `DecryptionError`."""
     identities = [_rage.x25519.Identity.from_str(key) for key in private_keys]
     with nullcontext() if target is None else _create_file(target) as file:
         stream = _HashingStream(read_chunks(source), file, copier)
@@ -148,10 +145,10 @@ def _create_file(path: Path) -> BinaryIO:
 
 
 class _HashingStream:
-    """The source and the target of `pyrage`, which hashes both.
+    """The input and output stream for `pyrage`, which hashes both directions.
 
-    The library turns the errors of both into text, and drops that of its last write. So they are
-    kept here, and `finish` raises them.
+    The library converts I/O errors to strings, and drops that of its last write. This class keeps
+    them, and `finish` raises them.
     """
 
     def __init__(

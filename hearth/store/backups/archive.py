@@ -13,7 +13,7 @@ from hearth.store.backups.errors import CorruptBackupError
 from hearth.store.filesystem import CHUNK_BYTES, FileCopier, make_private_dirs, read_chunks
 
 OBJECT_LIST_FILE = "files.list"
-"""The file of an archive with a line for each of people's files: hash, size, name at the place."""
+"""Lists each uploaded file's hash, size and object name."""
 
 _SAFE_PATH = re.compile(r"(?!\.\.?(/|\Z))[^/\0]+(/(?!\.\.?(/|\Z))[^/\0]+)*")
 """A path that stays within its folder."""

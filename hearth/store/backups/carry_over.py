@@ -1,6 +1,6 @@
-"""Compares newer metadata with the older ones that replace them, and carries over what must stay.
+"""Carries deletions, the operator log and backup settings over into restored metadata.
 
-Both are SQLite files of any version.
+Both sides are SQLite files of any version.
 """
 
 import logging
@@ -40,12 +40,12 @@ ORDER BY u.id <> :later, u.bot, NOT coalesce(a.operator, 0), m.joined_at_ms NULL
 
 
 def readonly_uri(path: Path) -> str:
-    """Return the address that only reads a file of a server."""
+    """Return the SQLite URI that opens a live database read-only."""
     return f"{path.absolute().as_uri()}?mode=ro"
 
 
 def immutable_uri(path: Path) -> str:
-    """Return the address that reads a file of a backup. No files appear beside it."""
+    """Return the SQLite URI that opens a backup without creating WAL files."""
     return f"{readonly_uri(path)}&immutable=1"
 
 
@@ -190,7 +190,7 @@ def _replace_owners(new: sqlite3.Connection, old: sqlite3.Connection) -> None:
 
 
 def _extend_objections(sql: sqlite3.Connection, key: bytes) -> None:
-    """Enter the objections to all imports for each imported author whom they concern."""
+    """Apply server-wide import objections to each matching imported author."""
     states = dict(_select(sql, "objections", "mark, state FROM objections"))
     authors = "mark, foreign_id FROM imported_authors WHERE foreign_id IS NOT NULL"
     for mark, foreign_id in _select(sql, "imported_authors", authors):
@@ -274,7 +274,7 @@ def _read_settings(sql: sqlite3.Connection, key: bytes) -> tuple[int, dict[str, 
 
 
 def _flatten_entry(entry: OperatorLogEntry) -> str:
-    """Return the action of an entry, with the facts that an early table has no columns for."""
+    """Fold the fields that the legacy table lacks into the entry's action."""
     person = f"by account {entry.person_id}" if entry.person_id else ""
     return ", ".join(filter(None, (entry.action, entry.summary, person, "failed" * entry.refused)))
 

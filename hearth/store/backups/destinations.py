@@ -1,4 +1,4 @@
-"""The interface of a place for backups, and the places that are a folder or a bucket."""
+"""The backup destination interface, and its directory and S3 implementations."""
 
 import asyncio
 import errno
@@ -29,7 +29,7 @@ class BackupDestination(Protocol):
         ...
 
     async def put(self, key: str, source: Path) -> None:
-        """Store a file durably, in place of an earlier object. `key` never has a part of it."""
+        """Store a file atomically and durably, replacing any existing object."""
         ...
 
     async def get(self, key: str, target: Path) -> bool:
@@ -51,7 +51,7 @@ def temp_key(key: str) -> str:
 
 
 class LocalDestination:
-    """A folder of this machine. `reserve_bytes` stay free on its disk."""
+    """A local directory. `reserve_bytes` stay free on its disk."""
 
     def __init__(self, folder: Path, reserve_bytes: int = 0) -> None:
         self.name = str(folder)
@@ -138,12 +138,12 @@ def _flush(folder: Path) -> None:
     try:
         fsync_dir(folder)
     except OSError as error:
-        if error.errno != errno.EINVAL:  # Some network shares cannot flush a folder.
+        if error.errno != errno.EINVAL:  # Some network shares cannot fsync a directory.
             raise
 
 
 class BucketDestination:
-    """A bucket. The section `section` of the settings has its keys."""
+    """An S3 bucket. `section` names the config section with its credentials."""
 
     def __init__(self, bucket: S3Bucket, retrier: Retrier, section: str = "backups") -> None:
         self.name = bucket.location.name
@@ -152,7 +152,7 @@ class BucketDestination:
         self._section = section
 
     def require_space(self, count: int) -> None:
-        """Do nothing: a bucket tells no free space."""
+        """Do nothing: buckets do not report free space."""
 
     async def put(self, key: str, source: Path) -> None:
         async def chunks() -> AsyncIterator[bytes]:

@@ -1,4 +1,4 @@
-"""Fetches an encrypted backup from its place, and compares each part with its hash."""
+"""Downloads an encrypted backup and verifies its checksums."""
 
 import asyncio
 import re
@@ -70,10 +70,10 @@ async def fetch_files(
     *,
     keep: bool,
 ) -> tuple[set[str], list[str]]:
-    """Fetch people's files after `fetch_stores`. Return the hashes of the sound ones, and the rest.
+    """Download the files after `fetch_stores`. Return the intact and the corrupt hashes.
 
-    `keys_for` returns the private keys for a hash. Without `keep`, files are only compared.
-    Files that an interrupted restore has left in `folder` are verified, and not fetched again.
+    `keys_for` returns the private keys for a hash. Without `keep`, files are only verified. Files
+    left in `folder` by an interrupted restore are verified instead of downloaded.
     """
     intact, damaged = set[str](), list[str]()
     resumed = (folder / BLOBS_DIR).exists()

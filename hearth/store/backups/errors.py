@@ -15,7 +15,7 @@ class RepositoryError(StorageOpenError):
 
 
 class CorruptBackupError(RepositoryError):
-    """The place answers, but a part of a backup is missing or has other bytes."""
+    """The destination is reachable, but part of a backup is missing or corrupt."""
 
     def __init__(self, text: str) -> None:
         super().__init__(text, "`hearth backups list` names the other backups.")

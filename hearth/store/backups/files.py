@@ -1,4 +1,4 @@
-"""Brings people's files into a backup: sound copies only, and by links where that is possible."""
+"""Adds uploaded files to a backup: intact copies only, hard-linked where possible."""
 
 import errno
 import os
@@ -16,7 +16,6 @@ if TYPE_CHECKING:
     from hearth.store.files.bucket import S3Bucket
 
 _BATCH_SIZE = 500
-"""Names of files that are read from the metadata at a time."""
 
 _LINK_ERRNOS = frozenset(
     {errno.EXDEV, errno.EMLINK, errno.EPERM, errno.EOPNOTSUPP, errno.ENOSYS, errno.EACCES}
@@ -25,10 +24,10 @@ _LINK_ERRNOS = frozenset(
 
 
 class DiskFileBackup:
-    """Files of the backup `target`. `previous` is an earlier backup.
+    """Adds files to the backup `target`, reusing those of the `previous` backup.
 
-    Both directories keep when their files were compared with their hashes (`Scrubber`). Files
-    that were not compared in the last week are compared now, before they are linked.
+    Each directory records when it was last scrubbed. Files that were not verified within the last
+    week are verified before they are linked.
     """
 
     def __init__(
@@ -53,7 +52,7 @@ class DiskFileBackup:
         """Files that are damaged or gone, and came from the earlier backup."""
 
     def lines(self, sql: SqliteConnection) -> Iterator[bytes]:
-        """Bring each file that the metadata name, and yield its line of the list."""
+        """Add each referenced file, and yield its line of the blob list."""
         after, folder = b"", ""
         while batch := referenced_blobs(sql, after, _BATCH_SIZE):
             after = batch[-1]
@@ -71,7 +70,7 @@ class DiskFileBackup:
         self._scrubber.save()
 
     def _add_file(self, name: str) -> bool:
-        """Bring a file by the cheapest way that gives a sound one. Return whether there was one."""
+        """Add an intact copy as cheaply as possible. Return whether one was found."""
         if (self._source.path / _blob_path(name)).is_file():
             if self._link_source(name):
                 return True
@@ -80,7 +79,7 @@ class DiskFileBackup:
             if self._copy(self._source.path, name):
                 return True
             self._source.record(name, damaged=True)
-        # The earlier backup may share the damaged file by a link: what it says of it is old.
+        # The previous backup may be a hard link to the corrupt file, so verify it again.
         if self._link_previous(name, trust=False) or self._copy_previous(name):
             self.replaced.append(name)
             return True
@@ -100,7 +99,7 @@ class DiskFileBackup:
         return True
 
     def _link_previous(self, name: str, *, trust: bool) -> bool:
-        """Link a file of the earlier backup. `trust` accepts a comparison of the last week."""
+        """Link a file from the previous backup. `trust` accepts a scrub from the last week."""
         if self._previous is None or self._previous.is_damaged(name):
             return False
         if not self._link(self._previous.path, name):
@@ -145,7 +144,7 @@ class DiskFileBackup:
         return True
 
     def _mark_verified(self, folder: str, at: float | None) -> None:
-        """The oldest comparison among the files of a folder is the folder's."""
+        """Record a verification time. A folder counts as its least recently verified file."""
         known = self._scrubber.scrubbed_at(folder)
         at = self._wall() if at is None else at
         self._scrubber.set_scrubbed_at(folder, at if known is None else min(known, at))
@@ -155,7 +154,7 @@ class DiskFileBackup:
 
 
 class BucketFileBackup:
-    """Files of a bucket, of which a backup has only the list. Names and fields are as above."""
+    """Like `DiskFileBackup`, for files that stay in their bucket and are only listed."""
 
     def __init__(self, bucket: "S3Bucket", checkpoint: Callable[[], None]) -> None:
         from hearth.store.files.bucket import BucketListing

@@ -1,4 +1,4 @@
-"""Verifies the message log of a backup, and takes damaged messages from an earlier backup."""
+"""Verifies a backup's message log, and repairs corrupt messages from an earlier backup."""
 
 import time
 from collections.abc import Callable
@@ -14,10 +14,10 @@ from hearth.core.messages.record import CorruptRecordError, verify_checksum
 from hearth.store.filesystem import digest_file
 
 _BATCH_SIZE = 100
-"""Messages that are verified before other threads get their turn."""
+"""Messages to verify before yielding the GIL."""
 
 _HEADROOM_BYTES = 64 << 20
-"""Room that a log gets for the messages that are put back."""
+"""Extra map size for the repaired messages."""
 
 _key = Layout(">QQ")
 
@@ -43,9 +43,9 @@ def find_corrupt_messages(backup: Path, checkpoint: Callable[[], None]) -> list[
 def replace_messages(
     backup: Path, keys: list[bytes], previous: Path, checkpoint: Callable[[], None]
 ) -> list[bytes]:
-    """Put messages into the log of `backup` as `previous` has them. Return the keys of those.
+    """Copy messages from `previous` into `backup`, and return the keys that were repaired.
 
-    An earlier backup that is damaged itself is left alone. `checkpoint` may raise, as above.
+    A `previous` backup that is itself corrupt is ignored. `checkpoint` may raise to cancel.
     """
     intact: dict[bytes, bytes] = {}
     if not _matches_manifest(previous, checkpoint):

@@ -1,6 +1,6 @@
-"""Backs up a data directory that nothing writes to, in whatever form its version gave it.
+"""Backs up an idle data directory of any version, without migrating it.
 
-The result is a backup like any other, so `hearth admin restore` reads it.
+The result is a regular backup that `hearth admin restore` can read.
 """
 
 import logging
@@ -52,7 +52,7 @@ def estimate_backup_bytes(metadata: StoredMetadata) -> int:
 
 
 def _can_link(data: Path) -> bool:
-    """Try a link. Some disks have none, and none leads from one mount of a disk to another."""
+    """Test for hard links. Some file systems lack them, and they cannot cross mounts."""
     own = (
         entry for _, entry in _iter_blobs(data / BLOBS_DIR) if os.access(entry, os.R_OK | os.W_OK)
     )
@@ -172,7 +172,7 @@ def _link(copier: FileCopier, source: str, link_path: str, target: Path) -> None
     except FileExistsError:
         pass
     except OSError:
-        temp_path = target / "draft"  # A file must never be there in part.
+        temp_path = target / "draft"  # Never expose a partial file.
         temp_path.unlink(missing_ok=True)
         try:
             copy_verified(copier, Path(source), temp_path)

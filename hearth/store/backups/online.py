@@ -1,8 +1,8 @@
-"""Makes backups of a data directory while the server uses it.
+"""Backs up a data directory while the server is running.
 
-Writing stops for a moment, while a read transaction begins in the metadata and in the message log.
-Both are copied from these transactions, beside everything else. A backup is called `NAME.part`
-until it is complete.
+Writes pause briefly while read transactions open on the metadata and the message log. A background
+thread then copies both from those transactions. The backup is named `NAME.part` until it is
+complete.
 """
 
 import asyncio
@@ -60,20 +60,18 @@ if TYPE_CHECKING:
 logger = logging.getLogger(__name__)
 
 PARTIAL_SUFFIX = ".part"
-"""Ending of a backup that is not complete."""
 
 
 class _Snapshot:
-    """The metadata and the message log as they were at one moment, until `close`."""
+    """A consistent view of the metadata and the message log, from `begin` until `close`."""
 
     def __init__(self, metadata: SqlSnapshot, log: LmdbLog) -> None:
-        """`begin` fixes the moment."""
         self._log = log
         self._log_snapshot: LogSnapshot | None = None
         self.metadata = metadata
 
     def begin(self) -> int:
-        """Fix the moment. The caller keeps both writers from writing meanwhile."""
+        """Open both transactions. The caller must have paused both writers."""
         self.metadata.begin()
         self._log_snapshot = self._log.snapshot()
         return 0
@@ -118,7 +116,7 @@ class _Snapshot:
 
 
 class OnlineBackupWriter:
-    """`Backups` of the data directory `data`, whose stores are open."""
+    """Implements the `BackupWriter` port on open stores."""
 
     def __init__(
         self,
@@ -131,10 +129,7 @@ class OnlineBackupWriter:
         files: Scrubber | None = None,
         bucket: "S3Bucket | None" = None,
     ) -> None:
-        """`files` is what the server knows of the damage among its files.
-
-        If they are in `bucket`, backups have their list only.
-        """
+        """`files` knows which blobs are corrupt. With `bucket`, backups only list the blobs."""
         self._bucket = bucket
         self._data = data
         self._scrubber = files or Scrubber(data / BLOBS_DIR, wall)
@@ -169,7 +164,7 @@ class OnlineBackupWriter:
             raise BackupError("The server is stopping.")
 
     async def _freeze(self) -> tuple[_Snapshot, float]:
-        """Return one moment of both stores, and for how many seconds writing stopped."""
+        """Return a consistent snapshot, and how many seconds writes were paused."""
         snapshot = _Snapshot(await self._metadata.open_snapshot(), self._log)
         try:
             async with self._metadata.pause_writes():
@@ -186,7 +181,7 @@ class OnlineBackupWriter:
     def _write_backup(
         self, target: Path, snapshot: _Snapshot, previous: str | None
     ) -> BackupManifest:
-        """Write a backup, then give it its name. Delete everything if it fails."""
+        """Write the backup, then rename it to `target`. Delete everything on failure."""
         try:
             folder = _create_partial_dir(target)
         except BaseException:
@@ -237,7 +232,7 @@ class OnlineBackupWriter:
     def _verify(
         self, path: Path, files: dict[str, FileDigest], previous: Path | None
     ) -> tuple[tuple[str, ...], tuple[str, ...]]:
-        """Return the names of damaged messages: those that stay so, and those replaced."""
+        """Return the corrupt messages that remain, and those that were repaired."""
         damaged = find_corrupt_messages(path, self._raise_if_stopped)
         replaced: list[bytes] = []
         if damaged and previous is not None:
@@ -278,7 +273,7 @@ class OnlineBackupWriter:
             counts = BackupCounts(messages, *count_rows(sql), blobs.count, blobs.size)
         finally:
             sql.close()
-        if blobs.lost and is_transferring(self._data):  # They may be in the other place.
+        if blobs.lost and is_transferring(self._data):  # They may be in the other backend.
             raise BackupError(
                 "Files are moving to another backend, and some have not arrived. The running"
                 " server finishes the move once both backends work."

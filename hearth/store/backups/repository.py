@@ -29,27 +29,26 @@ from hearth.store.backups.errors import RepositoryError
 T = TypeVar("T")
 
 CONCURRENCY = 6
-"""Objects that are sent, fetched or deleted at a time."""
+"""Maximum parallel uploads, downloads or deletions."""
 
 ARCHIVE_SUFFIX, NEEDS_SUFFIX, RECORD_SUFFIX = ".tar.zst.age", ".needs", ".json"
-"""Endings of the objects of a backup."""
 
 _CLAIM_KEY = "backups/owner.json"
 _TEMP_SUFFIX = r"\.[0-9a-f]{8}\.part"
 _BACKUP_KEY = r"backups/(\d{4}-\d\d-\d\d\.\d{1,9})(\.tar\.zst\.age|\.needs|\.json)"
 _FILE_KEY = r"files/[0-9a-f]{2}/([0-9a-f]{32})\.age"
 _TEMP_KEY = re.compile(f"({_BACKUP_KEY}|{_FILE_KEY}|{re.escape(_CLAIM_KEY)}){_TEMP_SUFFIX}")
-"""Only objects with these forms of keys are ever deleted: the place may have other things."""
+"""Only keys that match these patterns are ever deleted. The destination may hold other data."""
 
 _DELETE_BATCH_SIZE = 200
-"""Objects that are deleted before the owner of the place is read again."""
+"""Objects to delete between checks of the claim."""
 
 
 class RepositoryClaim(Struct, frozen=True):
-    """The writer of a place.
+    """Identifies the only writer of a repository.
 
-    A restored copy of a server has the same `server`, but none of its `marks`: these are random
-    names of its data directory and its database. `run` is new for each backup.
+    A restored copy of a server has the same `server` but different `marks`, the random IDs of its
+    data directory and its database. `run` is unique to each backup.
     """
 
     server: str
@@ -88,14 +87,14 @@ def backup_key(backup: str, suffix: str) -> str:
 
 
 def file_key(name: str) -> str:
-    """Return the key of one of people's files."""
+    """Return the object key of an uploaded file."""
     return f"files/{name[:2]}/{name}.age"
 
 
 async def run_concurrently(items: Iterable[T], work: Callable[[T], Awaitable[object]]) -> None:
-    """Do `work` for several items at a time. After an error, begun work ends before it is raised.
+    """Run `work` on several items at a time. On an error, wait for running work, then raise.
 
-    Cancelling that work instead would leave its threads writing.
+    Canceling that work instead would leave its threads writing.
     """
     remaining = iter(items)
     errors: list[Exception] = []
@@ -162,7 +161,7 @@ class BackupRepository:
         return RepositoryListing(names, [records[name] for name in names if name in records], sizes)
 
     async def list_files(self) -> dict[str, int]:
-        """Return the size of each of people's files, by its name at the place."""
+        """Return the size of each backed-up file, by object name."""
         return _file_sizes(await self.destination.sizes("files"))
 
     async def required_files(self, record: BackupRecord) -> list[str] | None:
@@ -175,10 +174,10 @@ class BackupRepository:
     # Writing
 
     async def claim(self, server: str, marks: tuple[str, ...], *, used: bool, force: bool) -> None:
-        """Become the only writer of the place, and end any run that another process still makes.
+        """Become the repository's only writer, which fences off a run in any other process.
 
-        `used` says that the server has made backups here before. `force` overrides all doubts but
-        one: a place never changes to another server. Raises `RepositoryError`.
+        `used` means that this server has backed up here before. `force` overrides every check but
+        one: a repository never passes to a different server. Raises `RepositoryError`.
         """
         name = self.destination.name
         content = await self.read(_CLAIM_KEY)
@@ -224,11 +223,11 @@ class BackupRepository:
         await self.write(backup_key(record.name, RECORD_SUFFIX), content + b"\n")
 
     async def remove(self, names: Collection[str]) -> None:
-        """End backups. `sweep` deletes their objects."""
+        """Delete the records of backups. `sweep` deletes their objects."""
         await self._delete([backup_key(name, RECORD_SUFFIX) for name in names])
 
     async def sweep_backups(self) -> None:
-        """Delete the archives and lists that have no record, and drafts of them."""
+        """Delete temporary objects, and archives and file lists that have no record."""
         sizes = await self.destination.sizes("backups")
         await self._delete(
             [
@@ -243,10 +242,10 @@ class BackupRepository:
         )
 
     async def sweep(self, spare: Collection[str] = ()) -> list[str]:
-        """Delete everything that no backup needs, except for the files in `spare`.
+        """Delete unreferenced objects, except the files in `spare`.
 
-        Return a sentence for each backup that is not whole. If the needs of a backup are unknown,
-        all files stay.
+        Return a message for each incomplete backup. If any backup's file list is unreadable, all
+        files are kept.
         """
         await self.sweep_backups()
         contents = await self.list_backups()

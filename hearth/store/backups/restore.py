@@ -56,11 +56,11 @@ _IDLE_MARGIN_S = 3600
 
 
 class RestoreResult(Struct):
-    """The restored data, and the damage in the backup.
+    """A summary of the restored data and of any corruption in the backup.
 
-    `left_out` has files without a sound copy. `damaged_messages` (`CHANNEL/MESSAGE`) are hidden.
-    `bucket` is the place of the files, if the backup has only their list. `lost` has the files
-    that the server had lost before it made the backup.
+    `left_out` lists files without an intact copy, and `lost` those that were already missing at
+    backup time. `damaged_messages` (`CHANNEL/MESSAGE`) stay hidden. `bucket` holds the files if the
+    backup only lists them.
     """
 
     counts: BackupCounts
@@ -89,14 +89,15 @@ def restore(
     newer: Sequence[Path] = (),
     require_newer: bool = False,
 ) -> RestoreResult:
-    """Fill the empty directory `data`, which the caller has locked, with what `backup` has.
+    """Restore `backup` into the empty directory `data`, which the caller has locked.
 
-    All files are written into one folder of it and hashed on the way. They move to their places
-    once they match the manifest. A restore that fails leaves nothing. One that is killed leaves the
-    folder, and no server starts beside it. `without_damaged` leaves out files that are damaged or
-    missing. `open_bucket` returns the bucket of a backup that has only the list of its files.
-    `metadata` is the address of an empty PostgreSQL database for the metadata, and `messages` that
-    of an empty Cassandra keyspace for the messages. Raises Unusable, StorageFull, OSError.
+    Files are copied to a staging directory, and move into position once they match the manifest. A
+    failed restore leaves nothing behind. A killed one leaves the staging directory, which blocks
+    startup.
+
+    `without_damaged` skips corrupt or missing files. `open_bucket` opens the bucket of a backup
+    that only lists its files. `metadata` and `messages` are the URLs of an empty PostgreSQL
+    database and an empty Cassandra keyspace. Raises Unusable, StorageFull, OSError.
     """
     manifest = read_manifest(backup)
     bucket = open_bucket(manifest.bucket) if manifest.bucket else None
@@ -178,10 +179,10 @@ def finalize_restore(
     map_size_bytes: int,
     newer: Sequence[Path] = (),
 ) -> int | None:
-    """Count the restored stores, and bring them into a database and a keyspace if there are any.
+    """Verify the restored counts, and load PostgreSQL and Cassandra if they are configured.
 
-    Accounts that were deleted in the directories `newer` stay deleted. Return their number, or None
-    if none of these has readable data of the same server.
+    Accounts that were deleted in the `newer` directories stay deleted. Return their number, or None
+    if none of these has readable data from the same server.
     """
     (stage / BLOB_LIST_FILE).unlink()
     _verify_counts(stage, manifest)

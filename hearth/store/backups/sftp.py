@@ -1,6 +1,6 @@
-"""A place for backups on an SFTP server, whose host key must be known.
+"""An SFTP backup destination with pinned host keys.
 
-Hearth reads no SSH settings of the machine and uses no agent, so commands and the server agree.
+It ignores the machine's SSH config and agent, so that commands and the server behave alike.
 """
 
 import asyncio
@@ -26,12 +26,12 @@ REQUEST_TIMEOUT_S = 120.0
 """Timeout for connecting, and for each request or piece of a file."""
 
 CHUNK_BYTES = 512 << 10
-"""Bytes of a file that are under way at a time."""
+"""Bytes in flight per file."""
 
 _HOST_KEY_ALGORITHMS = (
     "ssh-ed25519,ecdsa-sha2-nistp256,ecdsa-sha2-nistp384,ecdsa-sha2-nistp521,rsa-sha2-512"
 )
-"""Kinds of host keys in the order of OpenSSH, so that both show the same fingerprint."""
+"""In OpenSSH's order of preference, so that both show the same fingerprint."""
 
 _TEMPORARY_ERRORS = (
     OSError,
@@ -96,7 +96,7 @@ class _Client(asyncssh.SSHClient):
 
 @asynccontextmanager
 async def open_sftp(login: SftpLogin, retrier: Retrier) -> AsyncGenerator["SftpDestination"]:
-    """Return the place during the block. Raises `RepositoryError`."""
+    """Connect for the duration of the block. Raises `RepositoryError`."""
     destination = SftpDestination(login, retrier)
     try:
         await retrier.run(destination.connect)
@@ -196,7 +196,7 @@ class SftpDestination:
         self._connecting = asyncio.Lock()
 
     def require_space(self, count: int) -> None:
-        """Do nothing: with quotas, the free space that a server tells says little."""
+        """Do nothing: quotas make the reported free space unreliable."""
 
     async def put(self, key: str, source: Path) -> None:
         await self._request(lambda session: session.put(key, source))
@@ -351,7 +351,7 @@ class _Session:
 
     @asynccontextmanager
     async def _with_timeout(self) -> AsyncGenerator[Callable[[], None]]:
-        """Limit the time of the block. The function that it gets starts this time anew."""
+        """Apply the request timeout to the block, and yield a function that resets it."""
         now = asyncio.get_running_loop().time
         with _translate_errors(self._login):
             async with asyncio.timeout(REQUEST_TIMEOUT_S) as limit:

@@ -43,7 +43,7 @@ STAGING_DIR, LAST_RESULT_FILE = "restore.new", "restore.json"
 _MOUNTS = Path("/proc/self/mountinfo")
 _REPLACED_PREFIX = "replaced-"
 _OLD_DIR = "old"
-"""Folder in `RESTORE_DIR` that exists until all present stores have left."""
+"""Exists in `RESTORE_DIR` until all current stores have been moved aside."""
 
 _STORES = (
     METADATA_FILE,
@@ -56,17 +56,17 @@ _STORES = (
 
 
 class RevivedData(Struct, frozen=True):
-    """The deleted `accounts` that older data have. `authors` is true if they have erased ones."""
+    """Deleted `accounts` that older data would revive, and whether it has erased `authors`."""
 
     accounts: list[int] = []
     authors: bool = False
 
 
 class RecoveryPlan(Struct, frozen=True, kw_only=True):
-    """A restore of `backup`, or a rollback to `version`, that an operator has confirmed.
+    """A confirmed restore of `backup`, or rollback to `version`.
 
-    `entry` is its line in the operator log. `returned` comes back with it, and `earlier` has come
-    back with the orders before it. Other versions read its file: only add fields, with defaults.
+    `entry` is its operator log entry. `returned` is what it revives, and `earlier` what previous
+    recoveries revived. Other versions read this file, so only add fields, with defaults.
     """
 
     entry: OperatorLogEntry
@@ -100,7 +100,7 @@ def save_plan(path: Path, plan: RecoveryPlan) -> None:
 
 
 def discard_staged(data: Path) -> None:
-    """Delete the stage. Its order goes first, so that nobody swaps in a part of the stores."""
+    """Delete the staged data. The plan goes first, so that partial data is never swapped in."""
     with suppress(FileNotFoundError):
         (data / STAGING_DIR / PLAN_FILE).unlink()
         fsync_dir(data / STAGING_DIR)
@@ -108,7 +108,7 @@ def discard_staged(data: Path) -> None:
 
 
 def record_abandoned(data: Path) -> None:
-    """Note as failed the order that an earlier process has neither carried out nor refused."""
+    """Record a failure for a plan that a previous process neither applied nor rejected."""
     plan, last = read_plan(data / STAGING_DIR / PLAN_FILE), read_plan(data / LAST_RESULT_FILE)
     if plan is None or (last is not None and last.entry.id == plan.entry.id):
         return
@@ -166,7 +166,7 @@ def unused_name(data: Path, wall: float) -> str:
 
 
 def commit(data: Path, plan: RecoveryPlan) -> None:
-    """Decide the swap by one rename. The caller holds the lock. A failure changes no store."""
+    """Commit to the swap with one rename. The caller holds the lock. Failure changes no store."""
     for name in (METADATA_FILE, MESSAGES_FILE, BLOBS_DIR, KEY_FILE):
         (data / STAGING_DIR / name).stat()  # Somebody may have deleted the stage while it waited.
     stores = readonly_uri(data / METADATA_FILE), data / STAGING_DIR / METADATA_FILE
@@ -185,7 +185,7 @@ def commit(data: Path, plan: RecoveryPlan) -> None:
 
 
 def finish(data: Path) -> None:
-    """Complete a swap that was decided. The caller holds the lock. This can be repeated."""
+    """Complete a committed swap. The caller holds the lock. Idempotent."""
     stage = data / RESTORE_DIR
     if (plan := read_plan(stage / PLAN_FILE)) is None:
         return

@@ -1,4 +1,4 @@
-"""Encrypts a plain backup and sends it to a place, with the files that the place lacks."""
+"""Encrypts a backup, and uploads it with the files that the destination lacks."""
 
 import asyncio
 import errno
@@ -37,10 +37,10 @@ from hearth.store.filesystem import FileCopier, read_chunks
 
 
 class BackupUploader:
-    """Sends the plain backup in `folder`, and uses it up.
+    """Uploads the unencrypted backup in `folder`, and consumes it.
 
-    If it has only the list of people's files, they come from `bucket`: a restore must not need the
-    bucket, which forgets files within hours.
+    If the backup only lists its files, they are read from `bucket`. A restore must not depend on
+    that bucket, which drops deleted files within hours.
     """
 
     def __init__(
@@ -76,7 +76,7 @@ class BackupUploader:
             _, archive = await asyncio.to_thread(
                 age.encrypt, plain, path, [*public_keys, *extra_keys], self._copier
             )
-            for member in members:  # A test restore needs their room.
+            for member in members:  # Free the space for the test restore.
                 (self._folder / member).unlink()
             await self._repository.destination.put(backup_key(name, ARCHIVE_SUFFIX), path)
         self.sent_bytes += archive.size
@@ -102,7 +102,7 @@ class BackupUploader:
         await run_concurrently(hashes, self._upload_file)
 
     async def _upload_files(self) -> tuple[list[str], list[str]]:
-        """Send the new files. Return those without a sound copy, and those only the place has."""
+        """Upload new files. Return those that are lost, and those that only the destination has."""
         existing = await self._repository.list_files()
         lost, rescued = list(self.manifest.lost), list[str]()
         # Encryption adds bytes, so an object that is not larger than its file is cut short.
@@ -153,7 +153,7 @@ class BackupUploader:
         return True
 
     def _rewrite_manifest(self, lost: list[str], rescued: list[str]) -> None:
-        """Write the lists and the manifest anew, for the files that the place really has."""
+        """Rewrite the lists and the manifest to match what the destination really has."""
         folder, manifest, sizes = self._folder, self.manifest, sorted(self._sizes.items())
         for name in (BLOB_LIST_FILE, MANIFEST_FILE, CHECKSUM_FILE):
             (folder / name).unlink()

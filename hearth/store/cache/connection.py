@@ -1,4 +1,4 @@
-"""A connection to one server of Valkey or Redis, and the search for the primary."""
+"""Connections to Valkey or Redis, and discovery of the primary."""
 
 import asyncio
 from collections.abc import Sequence
@@ -13,7 +13,6 @@ from hearth.store import health
 from hearth.store.cache.url import ValkeyHost, ValkeyOptions
 
 REQUEST_TIMEOUT_S = 2.0
-"""Seconds after which a server that does not answer counts as lost."""
 
 MIN_VERSION = 7
 """The oldest version of Redis that works. Every Valkey reports at least this one."""
@@ -31,15 +30,15 @@ Command = tuple[str | bytes | int, ...]
 
 
 class ValkeyConnection:
-    """A connection that is of no use after an error.
+    """A connection that must be discarded after any error.
 
-    Methods raise `StorageUnreachableError`, or `StorageOpenError` if only other settings can help.
+    Methods raise `StorageUnreachableError`, or `StorageOpenError` for a misconfiguration.
     """
 
     def __init__(self, servers: ValkeyOptions, host: ValkeyHost) -> None:
         self.host = host
         self.info: dict[str, str] = {}
-        """The answer of the server to INFO."""
+        """The parsed INFO response."""
         options: dict[str, Any] = {
             "host": host.name,
             "port": host.port,
@@ -56,7 +55,7 @@ class ValkeyConnection:
 
     @property
     def is_primary(self) -> bool:
-        """Whether the server accepted writes when the line was opened."""
+        """Whether the server was the primary when the connection opened."""
         return self.info.get("role") == "master"
 
     async def open(self) -> None:
@@ -68,7 +67,7 @@ class ValkeyConnection:
             raise StorageOpenError(f"{self.host} {fault} in {_SETTING}.")
 
     async def execute(self, commands: Sequence[Command]) -> list[Any]:
-        """Send commands together, and return their answers."""
+        """Pipeline commands, and return their responses."""
         raw = self._raw
         try:
             async with asyncio.timeout(REQUEST_TIMEOUT_S):
@@ -104,7 +103,7 @@ def classify(error: Exception) -> FailureKind:
 
 
 def check_server_info(info: dict[str, str]) -> str:
-    """Return why a server with this answer to INFO cannot be used, or an empty text."""
+    """Return why a server with this INFO is unsupported, or an empty string."""
     version = info.get("redis_version", "0")
     major = version.partition(".")[0]
     if not major.isdecimal() or int(major) < MIN_VERSION:
@@ -114,7 +113,7 @@ def check_server_info(info: dict[str, str]) -> str:
 
 
 async def connect_to_primary(servers: ValkeyOptions) -> ValkeyConnection:
-    """Return a line to the first host that accepts writes.
+    """Connect to the first host that accepts writes.
 
     Raises `StorageUnreachableError`, `StorageOpenError`.
     """

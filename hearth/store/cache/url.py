@@ -1,4 +1,4 @@
-"""The address of Valkey or Redis, as the setting `counters` has it."""
+"""Parses the Valkey or Redis URL in `storage.counters`."""
 
 from typing import NamedTuple
 from urllib.parse import parse_qsl, unquote, urlsplit
@@ -28,7 +28,7 @@ class ValkeyHost(NamedTuple):
 
 
 class ValkeyOptions(Struct, frozen=True):
-    """A primary and its replicas. `ca` is a file with the authority of their certificates."""
+    """A primary and its replicas. `ca` is the CA file for their certificates."""
 
     hosts: tuple[ValkeyHost, ...]
     database: int
@@ -39,10 +39,7 @@ class ValkeyOptions(Struct, frozen=True):
 
 
 def parse_valkey_url(url: str) -> ValkeyOptions:
-    """Return the parts of an address.
-
-    Raises `StorageOpenError` with a text that has no part of it.
-    """
+    """Parse a URL. Raises `StorageOpenError`, whose message never quotes the URL."""
     scheme, _, rest = url.partition("://")
     rest, _, query = rest.partition("?")
     login, _, rest = rest.rpartition("@")

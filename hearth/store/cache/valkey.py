@@ -1,4 +1,4 @@
-"""A shelf in Valkey or Redis. Names are keyed hashes there, and values are encrypted."""
+"""The shared cache in Valkey or Redis, with keyed hashes as names and encrypted values."""
 
 import math
 import os
@@ -18,7 +18,6 @@ from hearth.store.health import StoreHealth
 _NONCE_BYTES = 12
 
 _SCAN_COUNT = 200
-"""Keys that one request looks at."""
 
 
 class ValkeyCache:
@@ -37,7 +36,7 @@ class ValkeyCache:
         self._connection: ValkeyConnection | None = None
 
     async def put(self, group: str, values: Sequence[CacheEntry]) -> None:
-        # A primary that has become a replica refuses even the deletion of nothing.
+        # A no-op write detects a primary that has been demoted.
         await self._execute(
             [self._write_command(group, value) for value in values] or [("DEL", self._prefix)]
         )

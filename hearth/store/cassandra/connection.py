@@ -1,4 +1,4 @@
-"""The connections to a Cassandra cluster, in a thread of their own."""
+"""A blocking Cassandra client, whose driver runs in a dedicated thread."""
 
 import asyncio
 import logging
@@ -26,43 +26,40 @@ Statement = tuple[str, Sequence[Any]]
 """A statement in CQL and its values. `{}` stands for the keyspace."""
 
 REQUEST_TIMEOUT_S = 2.0
-"""Seconds that the driver waits for the answer to a statement."""
 
 SCHEMA_TIMEOUT_S = 60.0
-"""The same for statements that create or empty tables."""
+"""Timeout for creating or truncating tables."""
 
 CONNECT_TIMEOUT_S = 5.0
-"""Seconds for connecting to one host."""
+"""Connect timeout per host."""
 
 RETRY_AFTER_S = 2
-"""Seconds after which clients should repeat a refused call."""
+"""The retry delay that is suggested to clients."""
 
 _ERROR_PREFIX = "Cassandra does not store messages: "
 
 _RECONNECT_MS = 500
 
 _SPECULATIVE_DELAY_MS = 200
-"""Time after which a second node gets a statement. The driver needs 15 s to notice a hung one."""
+"""Delay before speculative execution. The driver takes 15 s to notice a hung node."""
 
 _RETRY_DELAY_S = 0.2
-"""Seconds between two attempts of a statement."""
 
 _PAGE_RETRY_DELAYS_S = 1.0, 3.0, 10.0
-"""Pauses before a page of a large result is requested again."""
+"""Delays between attempts to fetch a page."""
 
 _driver: Any = acsylla  # Its annotations are incomplete.
 
 DriverError: type[Exception] = _driver.errors.CassException
 """The base of all errors of the driver."""
 
-logging.getLogger("acsylla").setLevel(logging.CRITICAL)  # Errors are raised, so they need no lines.
+logging.getLogger("acsylla").setLevel(logging.CRITICAL)  # Errors are raised anyway.
 
 
 class CassandraConnection:
-    """A session with a cluster. Methods block, except coroutines, which run in its own thread.
+    """A Cassandra session. Methods block, and coroutines run in the session's thread.
 
-    Every statement can be repeated without harm, and reads and writes need a majority of the
-    copies in the local data centre.
+    All statements are safe to retry. Reads and writes use LOCAL_QUORUM.
     """
 
     def __init__(self, location: KeyspaceLocation) -> None:
@@ -184,7 +181,7 @@ class CassandraConnection:
         statement = prepared.bind()
         if values:
             statement.bind_list(list(values))
-        # A second node would say that the condition has failed, because the first one has written.
+        # A speculative conditional write would fail because the first attempt succeeded.
         statement.set_is_idempotent(" IF " not in cql)
         return statement
 
@@ -228,7 +225,7 @@ class CassandraConnection:
             yield [row.as_tuple() for row in result]
 
     def _fetch_page(self, statement: Any) -> Any:
-        """Return a page of a large result, which must not end at a short failure."""
+        """Fetch a page with retries, so that a brief outage does not abort a long scan."""
         for delay_s in _PAGE_RETRY_DELAYS_S:
             try:
                 return self.run(self._session.execute(statement), 10 * REQUEST_TIMEOUT_S)
@@ -246,7 +243,7 @@ class CassandraConnection:
         self.run(self._session.execute(statement), SCHEMA_TIMEOUT_S + 1)
 
     def interrupt(self) -> None:
-        """End the work of the other thread that uses this line, by `StorageUnavailableError`."""
+        """Make the thread that uses this connection fail with `StorageUnavailableError`."""
         self._interrupted = True
         if (waiting := self._waiting) is not None:
             waiting.cancel()
@@ -287,6 +284,6 @@ def translate_error(error: Exception) -> StorageUnavailableError:
 
 
 def describe_error(error: Exception) -> str:
-    """Return an error of the driver in one line that ends with a full stop."""
+    """Format a driver error as a one-line sentence."""
     lines = str(error).split("\n")
     return f"{lines[0].strip().rstrip('.') or type(error).__name__}."

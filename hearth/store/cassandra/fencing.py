@@ -1,4 +1,4 @@
-"""Decides which server may write to a keyspace."""
+"""Fences off previous writers of a keyspace with epochs and leases."""
 
 import os
 import secrets
@@ -14,20 +14,20 @@ from hearth.store.cassandra.schema import (
 )
 
 _MAX_ATTEMPTS = 5
-"""Attempts to get an epoch of one's own."""
+"""Attempts to acquire a new epoch."""
 
 _HISTORY_SIZE = 5
-"""Starts that a data directory remembers. A start that crashed may be the last one it has noted."""
+"""Startup IDs to keep. The latest may belong to a start that crashed."""
 
 
 def begin_epoch(
     connection: CassandraConnection, first: int, last_at: int, lease: int | None
 ) -> int:
-    """Note that a new owner begins with row `first`. Return its epoch, greater than all before.
+    """Record that a new leader starts at row `first`, and return its new, highest epoch.
 
-    `last_at` is the time of the last row: after a loss of power, the keyspace can lack its epoch.
-    `lease` is the epoch of the lease in a cluster of Hearths. An owner with an older one is
-    refused, however long it has waited. Raises `StorageOpenError`.
+    `last_at` is the last row's write time, whose epoch the keyspace can lack after a power loss. In
+    a cluster, `lease` is the lease epoch, and a leader with an older one is always rejected. Raises
+    `StorageOpenError`.
     """
     for _ in range(_MAX_ATTEMPTS):
         known = connection.all(
@@ -90,10 +90,10 @@ def _execute_conditional(connection: CassandraConnection, text: str, *values: st
 
 
 class StartupHistory:
-    """The last starts of a data directory, in a file that no backup has.
+    """A data directory's recent startup IDs, in a file that backups exclude.
 
-    The keyspace has the last start of all. If it is not in the list, another data directory has
-    taken over the messages, and has communities that this one does not know.
+    The keyspace stores the latest startup ID. If that is not in the list, another data directory
+    has taken over the messages, and has guilds that this one does not know.
     """
 
     def __init__(self, path: Path) -> None:

@@ -45,7 +45,7 @@ SCAN_MESSAGES = (
 )
 
 SCAN_RANGES = 64
-"""Parts in which the whole table of messages is read."""
+"""Number of token ranges in a full table scan."""
 
 _FILE = "data.mdb"
 
@@ -63,12 +63,12 @@ def open_cluster(
     lease: int | None = None,
     owns: Callable[[], bool] = lambda: True,
 ) -> Cluster:
-    """Return the store for a log in the directory `path`, which is then up to date.
+    """Sync the replica in `path`, and return the upstream store for its log.
 
-    `known` is the ID of the data directory if its messages are in Cassandra already, or empty. A
-    `new` server gets the ID `id`, and `save_id` stores it durably. `starts` belongs to a directory
-    that has the metadata too. In a cluster of Hearths, `lease` is the epoch of the owner's lease,
-    and `owns` tells in any thread whether the lease is valid. Raises `StorageOpenError`.
+    `known` is the data directory's ID if its messages are already in Cassandra, and empty
+    otherwise. A `new` server gets `id`, which `save_id` persists. `starts` applies if the directory
+    also holds the metadata. In a cluster, `lease` is the leader's lease epoch, and the thread-safe
+    `owns` reports whether it is still valid. Raises `StorageOpenError`.
     """
     connection = CassandraConnection(location)
     try:
@@ -111,7 +111,7 @@ def open_cluster(
         renew_lease(connection, lease)  # A node that has lost its lease must not store rows again.
         position, rows = sync_replica(connection, path, stored, map_size_bytes)
         if new and position.journal:
-            # Hearth deletes the messages of channels that the metadata lack, here and there.
+            # Hearth would delete the messages of unknown channels, locally and in Cassandra.
             raise StorageOpenError(
                 f"There are messages in {location.name}, but no users in this data directory. Restore"
                 " the metadata from a backup first."
@@ -134,7 +134,7 @@ def open_cluster(
 
 
 def find_keyspace_problems(connection: CassandraConnection) -> list[tuple[str, str]]:
-    """Return what keeps Hearth from using this place: what is wrong, and what to do."""
+    """Return a problem and a remedy for each reason that the keyspace is unusable."""
     location = connection.location
     found: list[tuple[str, str]] = []
     [(version, datacenter)] = connection.all(
@@ -160,7 +160,7 @@ def find_keyspace_problems(connection: CassandraConnection) -> list[tuple[str, s
 
 
 def is_scylla(connection: CassandraConnection) -> bool:
-    """Return whether this is ScyllaDB, which tells an old version of Cassandra."""
+    """Return whether this is ScyllaDB, which reports an old Cassandra version."""
     return bool(
         connection.all(
             "SELECT table_name FROM system_schema.tables"
@@ -181,7 +181,7 @@ def create_tables(connection: CassandraConnection) -> None:
 
 
 def read_server_table(connection: CassandraConnection) -> dict[str, str]:
-    """Return the table `read_server_table`."""
+    """Return the `server` table as a dict."""
     return dict(connection.all("SELECT name, value FROM {}.server"))
 
 
@@ -218,7 +218,8 @@ def sync_replica(
             copy = LocalCopy(connection, env)
             rows = copy.recent.restore(connection, copy.starts, position.n) if owned else []
             position = copy.catch_up()
-            # The settler notes its place by the last row of a batch, so the oldest rows come first.
+            # The settler checkpoints at the last row of a batch, so the oldest rows must come
+            # first.
             waiting = _unsettled(connection, settled, position.n) if owned else []
             return position, [*waiting, *rows]
     new = path.with_name(f"{path.name}.new")

@@ -42,7 +42,7 @@ LOCAL_TABLES = (
     b"marks",
     b"newest",
 )
-"""The tables of the local copy. A change stores the place in this list."""
+"""The replica's tables. Stored changes refer to them by index."""
 
 MESSAGES, JOURNAL, PURGED, PINS, TALLIES, MARKS = 0, 1, 3, 4, 5, 6
 
@@ -56,7 +56,7 @@ _TABLE_OF = {item: number for number, item in ITEMS.items()}
 EPOCH_BITS = 40
 
 PART_BITS = 12
-"""Bits of a row's number that do not count for its part."""
+"""Low bits of a row number that do not affect its partition."""
 
 INSERT_CHANGES = (
     "INSERT INTO {}.changes (part, n, at, changes, journal) VALUES (?, ?, ?, ?, ?)"
@@ -126,7 +126,7 @@ def decode_changes(stored: bytes) -> Changes:
 
 
 def changes_partition(n: int) -> int:
-    """Return the part that has row `n` of the changes."""
+    """Return the partition of row `n` in the `changes` table."""
     return n >> PART_BITS
 
 
@@ -139,10 +139,10 @@ def split_message_key(key: bytes) -> tuple[int, int, int]:
 def build_statements(
     changes: Changes, at: int
 ) -> Iterator[tuple[tuple[int, int], str, Sequence[Any]]]:
-    """Yield the statements that write changes to the table `messages`, each with its partition.
+    """Yield the statements that apply changes to `messages`, each with its partition.
 
-    The purge of a channel deletes whole partitions. Cassandra refuses to read a range with 100,000
-    marks of deletions, and each message that is deleted alone leaves two.
+    A channel purge deletes whole partitions. Cassandra rejects reads over 100,000 tombstones, and
+    each individually deleted message leaves two.
     """
     deleted = {
         key for (table, key), value in changes.items() if table == MESSAGES and value is None
@@ -176,7 +176,7 @@ def local_row(channel_id: int, id: int, item: bytes) -> tuple[int, bytes]:
 
 
 def token_ranges(count: int) -> Iterable[tuple[int, int]]:
-    """Return ranges that together have all partitions, as (above, up to)."""
+    """Split the token ring into ranges of (exclusive start, inclusive end)."""
     step = (1 << 64) // count
     edges = [number * step - (1 << 63) for number in range(count)]
     return zip(edges, [*edges[1:], _MAX_TOKEN], strict=True)

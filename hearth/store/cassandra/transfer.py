@@ -41,13 +41,13 @@ from hearth.store.cassandra.settler import Row, write_rows
 from hearth.store.cassandra.url import KeyspaceLocation
 
 BATCH_ROWS = 2_000
-"""Maximum rows that are copied between two notes of the progress."""
+"""Maximum rows between checkpoints."""
 
 BATCH_BYTES = 4 << 20
-"""Size of such rows. Cassandra refuses a row of `changes` with more than 16 MiB."""
+"""Maximum batch size. Cassandra rejects a `changes` row over 16 MiB."""
 
 WRITE_TIMEOUT_S = 120.0
-"""Seconds that such a piece may take."""
+"""Timeout for one batch."""
 
 _AUXILIARY_TABLES = (JOURNAL, LOCAL_TABLES.index(b"nonces"), LOCAL_TABLES.index(b"purged"))
 """Tables that Cassandra has in its changes only."""
@@ -67,7 +67,7 @@ class KeyspaceCopyResult(Struct, frozen=True):
 
 
 class _Checkpoint(Struct):
-    """How far a copy is: the table and its last key. `source` tells the content of the log."""
+    """A copy's progress: the table and its last key. `source` is the log's fingerprint."""
 
     source: str
     table: int = 0
@@ -171,13 +171,13 @@ def copy_from_keyspace(
 
 
 def release_keyspace(connection: CassandraConnection) -> None:
-    """Let the keyspace belong to no server. The next copy into it begins anew."""
+    """Mark the keyspace as unclaimed. The next copy into it starts from scratch."""
     _save_checkpoint(connection, _Checkpoint("left"))
     connection.all("DELETE FROM {}.server WHERE name = 'id'")
 
 
 def _fingerprint(txn: Any, tables: list[Any]) -> str:
-    """Return a text that changes with each change of the log."""
+    """Return a string that changes whenever the log does."""
     counts = [txn.stat(table)["entries"] for table in tables]
     with txn.cursor(tables[JOURNAL]) as cursor:
         last = cursor.key().hex() if cursor.last() else ""
@@ -234,7 +234,7 @@ def _copy_messages(
 def _iter_batches(
     txn: Any, tables: list[Any], table: int, after: bytes
 ) -> Iterator[dict[Any, bytes]]:
-    """Yield the rows of a table behind a key, in pieces that can be written together."""
+    """Yield batches of a table's rows after a key."""
     with txn.cursor(tables[table]) as cursor:
         found = cursor.set_range(after + b"\0") if after else cursor.first()
         batch: dict[Any, bytes] = {}

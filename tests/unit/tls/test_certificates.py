@@ -118,7 +118,7 @@ def test_names_are_enough() -> None:
         ('names = ["*.example.org"]', "must be a domain"),
         ('names = ["1.2.3"]', "must be a domain"),
         ('names = ["a.lan", "example.org"]', "No CA issues a certificate for both"),
-        ('names = ["example.org"]\nissuer = "own"', "cannot vouch for example.org"),
+        ('names = ["example.org"]\nissuer = "own"', "cannot issue a certificate for example.org"),
         ('names = ["a.lan"]\ncertificate = "a"\nkey = "b"', "both names and certificate"),
         ('redirect = ["[::]:80"]', "needs names"),
         ('acme_directory = "http://ca.lan/dir"', "begins with https://"),
