@@ -400,7 +400,8 @@ class HttpApp:
         if not self._limiter.has_capacity(address):
             raise rate_limited(CONNECTION_RETRY_AFTER_S)
         ip = normalize_ip(address) if self.same_address else ""
-        media_ip = self.voice_ip or self._local_ip(request)
+        # A configured address is a str subclass, which msgspec cannot encode.
+        media_ip = str(self.voice_ip) or self._local_ip(request)
         agent = request.headers.get("User-Agent", "").encode("ascii", "ignore").decode()
         caller = VoiceClientInfo(ip, media_ip, agent)
 
