@@ -20,7 +20,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
 from perf.support import harness, seed, year_dataset
 from perf.support.harness import BenchmarkError, progress
-from perf.support.registry import SCENARIOS, Scale
+from perf.support.registry import ALIASES, SCENARIOS, Scale
 from tests.support.paths import ROOT
 
 
@@ -47,7 +47,8 @@ def main() -> int:
         harness.annotate(*args.note)
         harness.render()
         return 0
-    unknown = [name for name in args.scenarios if name not in SCENARIOS]
+    names = [ALIASES.get(name, name) for name in args.scenarios]
+    unknown = [name for name in names if name not in SCENARIOS]
     if unknown:
         parser.error(f"unknown scenario {', '.join(unknown)}; choose from {', '.join(SCENARIOS)}")
     scale = Scale(args.quick, args.rounds or (1 if args.quick else 5))
@@ -56,7 +57,7 @@ def main() -> int:
     prefix = "year." if args.year else ""
     option = " --year" if args.year else ""
     failed = 0
-    for name in args.scenarios or SCENARIOS:
+    for name in names or SCENARIOS:
         progress(name)
         try:
             results = SCENARIOS[name](scale)

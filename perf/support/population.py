@@ -121,14 +121,14 @@ class Population:
     def __init__(
         self, stack: ExitStack, gateway_nodes: Sequence[Server], people: list[SeededUser]
     ) -> None:
-        self._stack, self.doors, self.people = stack, gateway_nodes, people
+        self._stack, self.frontends, self.people = stack, gateway_nodes, people
         self._threads = stack.enter_context(ThreadPoolExecutor(len(gateway_nodes)))
         self._wait_s = TIMEOUT_S + LOGIN_S * len(people)
         self._loads: dict[Server, LoadGenerator] = {}
 
     def enter(self) -> int:
         """Log all users in, and return their number."""
-        nodes = self.doors
+        nodes = self.frontends
         for place, node in enumerate(nodes):
             server: Any = node
             server.name = node.data.name
@@ -148,7 +148,12 @@ class Population:
 
     def run(self, requests: str, seconds: float) -> int:
         """Send `posts` or `pages` without a pause, and return their number."""
-        values = {"conns": CONCURRENCY // len(self.doors), "size": 100, "sleeps": 1, "shared": 1}
+        values = {
+            "conns": CONCURRENCY // len(self.frontends),
+            "size": 100,
+            "sleeps": 1,
+            "shared": 1,
+        }
         answers = self._ask("run", {"requests": requests}, seconds=seconds, **values)
         return sum(answer["acked"] for answer in answers)
 
@@ -187,7 +192,7 @@ def _lower_priority(node: Node) -> None:
 def run_on_one_machine(accounts: int, workers: int) -> Generator[Population]:
     """Run one server with several workers."""
     with ExitStack() as stack:
-        place = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="hearth-town-")))
+        place = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="hearth-perf-")))
         server = Server(place / "node", HEARTH_SERVER_WORKERS=str(workers))
         people = _fill(server, accounts)
         stack.callback(server.start().stop)
@@ -204,7 +209,7 @@ def run_in_cluster(
     Yield all nodes too.
     """
     with ExitStack() as stack:
-        place = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="hearth-town-")))
+        place = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="hearth-perf-")))
         s3, server = (
             S3Server(place),
             postgres.PostgresServer(connections=30 + 3 * gateway_nodes * (1 + workers)),

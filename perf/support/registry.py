@@ -39,6 +39,25 @@ class Scale:
 Scenario = Callable[[Scale], list[Result]]
 SCENARIOS: dict[str, Scenario] = {}
 
+ALIASES = {
+    "back": "call_recovery",
+    "beside": "chat_during_call",
+    "city": "cluster_500k_users",
+    "crowd": "connections_100k",
+    "gap": "voice_failover",
+    "hundred": "cluster_100_workers",
+    "owngap": "browser_voice_failover",
+    "ownpause": "browser_failover",
+    "ring": "speaking_indicator",
+    "settling": "gossip_convergence",
+    "successor": "worker_failover",
+    "taken": "mute_delay",
+    "town": "cluster_100k_users",
+    "townworkers": "workers_100k_users",
+    "use": "resource_usage",
+}
+"""Other names that the command line accepts."""
+
 
 def scenario(*keys: str) -> Callable[[Scenario], Scenario]:
     """Register a scenario under its function's name. Each key needs a label in `metrics.py`."""
@@ -54,7 +73,7 @@ def scenario(*keys: str) -> Callable[[Scenario], Scenario]:
 
 def seed_guild(members: int, channels: int = 1, private: bool = False) -> seed.SeededGuild:
     progress(f"  seeding {members} members, {channels} channels")
-    return seed.create_guild(harness.BUILD / "world" / "data", members, channels, private)
+    return seed.create_guild(harness.BUILD / "guild" / "data", members, channels, private)
 
 
 @contextmanager

@@ -118,7 +118,7 @@ async def _measure(nodes: list[Node], proxy: Proxy) -> list[Result]:
 
 
 @scenario(*FAILURES)
-def ownpause(scale: Scale) -> list[Result]:
+def browser_failover(scale: Scale) -> list[Result]:
     """Fail the node that a browser is connected to, once per failure mode."""
     with ExitStack() as stack:
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))

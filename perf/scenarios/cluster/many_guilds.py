@@ -40,7 +40,7 @@ async def _pause_s(population: Population, fail: Callable[[], object], seconds: 
     chance, waits = random.Random(1), [0.0]
 
     def visitor(who: SeededUser) -> tuple[Client, int, list[Server]]:
-        door = chance.choice(population.doors)
+        door = chance.choice(population.frontends)
         return Client(door, who.id, who.token, name=""), who.channels[0], [door]
 
     async def write(who: FailoverClient) -> None:
@@ -72,7 +72,7 @@ async def _pause_s(population: Population, fail: Callable[[], object], seconds: 
             task.cancel()
     # On one machine, the leader has a quarter of the sessions itself.
     lost = sum(listener.sessions != [listener.session] for listener in listeners)
-    if lost > (0 if len(population.doors) > 1 else SAMPLED_USERS // 2):
+    if lost > (0 if len(population.frontends) > 1 else SAMPLED_USERS // 2):
         raise BenchmarkError(f"{lost} of {SAMPLED_USERS} watched sessions were lost")
     progress(f"  longest wait: {max(waits):.1f} s")
     return max(waits)
@@ -140,27 +140,27 @@ def _measure(
 
 
 @scenario(*(f"town.{part}" for part in PARTS))
-def town(scale: Scale) -> list[Result]:
+def cluster_100k_users(scale: Scale) -> list[Result]:
     return _measure("town", scale, scale.of(100_000, 1_000), gateway_nodes=3, workers=1)
 
 
 @scenario(*(f"city.{part}" for part in PARTS))
-def city(scale: Scale) -> list[Result]:
+def cluster_500k_users(scale: Scale) -> list[Result]:
     return _measure("city", scale, scale.of(500_000, 1_000), gateway_nodes=3, workers=1)
 
 
 @scenario(*(f"hundred.{part}" for part in PARTS))
-def hundred(scale: Scale) -> list[Result]:
+def cluster_100_workers(scale: Scale) -> list[Result]:
     return _measure("hundred", scale, scale.of(10_000, 1_000), scale.of(5, 2), scale.of(20, 2))
 
 
 @scenario("townworkers")
-def townworkers(scale: Scale) -> list[Result]:
+def workers_100k_users(scale: Scale) -> list[Result]:
     with run_on_one_machine(scale.of(100_000, 1_000), workers=4) as population:
         population.enter()
 
         def fail() -> None:
-            os.kill(leader_pid(population.doors[0]), signal.SIGKILL)
+            os.kill(leader_pid(population.frontends[0]), signal.SIGKILL)
 
         rounds = range((scale.rounds + 1) // 2)
         pauses = [asyncio.run(_pause_s(population, fail, scale.of(30, 4))) for _ in rounds]

@@ -79,7 +79,7 @@ def _settling_s(cluster: Cluster) -> float:
 
 
 @scenario("settling")
-def settling(scale: Scale) -> list[Result]:
+def gossip_convergence(scale: Scale) -> list[Result]:
     """Report each seed's slowest convergence: after startup, three crashes and a partition."""
     longest: list[float] = []
     for seed in range(scale.of(20, 1)):

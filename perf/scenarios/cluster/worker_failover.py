@@ -41,7 +41,7 @@ async def _pause_s(guild_env: GuildEnv) -> float:
 
 
 @scenario("successor")
-def successor(scale: Scale) -> list[Result]:
+def worker_failover(scale: Scale) -> list[Result]:
     """Kill the leader of three workers, on a new server in each round."""
     times: list[float] = []
     for _ in range(scale.rounds):

@@ -41,7 +41,7 @@ def pss_bytes(pid: int) -> int:
 
 
 @scenario(*KEYS)
-def crowd(scale: Scale) -> list[Result]:
+def connections_100k(scale: Scale) -> list[Result]:
     people = scale.of(USERS, 600)
     made = seed.create_guild(harness.BUILD / "world" / "crowd", people)
     rounds = [_round(made, people) for _ in range(scale.rounds)]

@@ -271,7 +271,7 @@ def simulate_hour(server: Server, load: LoadGenerator, made: YearDataset, scale:
 
 
 @scenario("year.rss.start", "year.rss.used", "year.disk")
-def use(scale: Scale) -> list[Result]:
+def resource_usage(scale: Scale) -> list[Result]:
     """Measure memory after the start and after use, and the space on disk."""
     made, data = copy_dataset(scale)
     with server_with_load(servers.hearth, data) as (server, load):

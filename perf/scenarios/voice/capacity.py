@@ -41,7 +41,7 @@ from tests.e2e.support.browser import CHROMIUM, CHROMIUM_ARGS
 from tests.e2e.voice.test_voice import Speaker
 from tests.sfu.support.peer import TestPeer
 from tests.sfu.support.video import remb
-from tests.support import harness as door
+from tests.support import harness as test_harness
 from tests.support.voice_bot import VoiceBot
 
 LISTENERS = 60
@@ -218,7 +218,7 @@ HEARTBEAT_INTERVAL_S = 10.0
 """The interval of heartbeats, shorter than both gateways require."""
 
 
-async def send_heartbeats(client: door.Client, voice: VoiceBot) -> None:
+async def send_heartbeats(client: test_harness.Client, voice: VoiceBot) -> None:
     """Send the heartbeats of both gateways."""
     assert client.gateway is not None
     while True:
@@ -228,7 +228,7 @@ async def send_heartbeats(client: door.Client, voice: VoiceBot) -> None:
 
 
 async def join_voice(
-    stack: AsyncExitStack, client: door.Client, guild: int, channel: int, **peer: Any
+    stack: AsyncExitStack, client: test_harness.Client, guild: int, channel: int, **peer: Any
 ) -> TestPeer:
     """Connect a user to a voice channel: gateway, voice gateway and media."""
     await client.connect()
@@ -256,13 +256,15 @@ class VoiceGuild:
         url = f"http://{server.host}:{server.port}"
         self.server = server
         self.made = made
-        self.door = cast(door.Server, SimpleNamespace(url=url, scheme="http", port=server.port))
+        self.api = cast(
+            test_harness.Server, SimpleNamespace(url=url, scheme="http", port=server.port)
+        )
         self.tokens = Path(made.tokens).read_text().split()
         self.channel = 0
 
     async def open(self) -> None:
         """Create the voice channel."""
-        owner = door.Client(self.door, 0, self.made.owner_token, name="owner")
+        owner = test_harness.Client(self.api, 0, self.made.owner_token, name="owner")
         body = {"name": "talk", "type": 2}
         answer = await owner.post(f"/guilds/{self.made.guild}/channels", body)
         if answer.status != 201:
@@ -272,8 +274,8 @@ class VoiceGuild:
 
     async def join(self, stack: AsyncExitStack, number: int, **peer: Any) -> TestPeer:
         """Let a member join."""
-        client = door.Client(
-            self.door, self.made.users[number], self.tokens[number], name=f"m{number}"
+        client = test_harness.Client(
+            self.api, self.made.users[number], self.tokens[number], name=f"m{number}"
         )
         stack.push_async_callback(client.close)
         return await join_voice(stack, client, self.made.guild, self.channel, **peer)
@@ -326,7 +328,7 @@ async def report_bandwidth(voices: list[TestPeer]) -> None:
 
 
 @scenario("beside")
-def beside(scale: Scale) -> list[Result]:
+def chat_during_call(scale: Scale) -> list[Result]:
     """Measure chat while the media server uses half of the core."""
     people, online, seconds = scale.of(100, 6), scale.of(100, 10), scale.of(10, 2)
     made = seed_guild(people + online)
@@ -430,9 +432,9 @@ TIME_TO_AUDIO_JS = """() => new Promise((done) => {
 def join(scale: Scale) -> list[Result]:
     """Let one browser talk while the other joins and leaves."""
 
-    async def measured(server: door.Server) -> list[float]:
-        owner = server.create_user("ann", door.PASSWORD)
-        server.create_user("bob", door.PASSWORD)
+    async def measured(server: test_harness.Server) -> list[float]:
+        owner = server.create_user("ann", test_harness.PASSWORD)
+        server.create_user("bob", test_harness.PASSWORD)
         guild, _ = server.guild("Den", "ann")
         server.join(guild, "bob")
         body = {"name": "Kitchen", "type": 2}
@@ -455,7 +457,7 @@ def join(scale: Scale) -> list[Result]:
         return found
 
     with tempfile.TemporaryDirectory() as place:
-        server = door.Server(Path(place) / "data").start()
+        server = test_harness.Server(Path(place) / "data").start()
         try:
             found = asyncio.run(measured(server))
         finally:

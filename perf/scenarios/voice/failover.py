@@ -152,13 +152,13 @@ async def _measure(
 
 
 @scenario(*FAILURES)
-def gap(scale: Scale) -> list[Result]:
+def voice_failover(scale: Scale) -> list[Result]:
     """Fail the call's node and then the leader, once per failure mode."""
     return _gaps(FAILURES, proxied=False)
 
 
 @scenario(*OWN_FAILURES)
-def owngap(scale: Scale) -> list[Result]:
+def browser_voice_failover(scale: Scale) -> list[Result]:
     """Fail the node that a browser in a call is connected to."""
     return _gaps(OWN_FAILURES, proxied=True)
 

@@ -137,7 +137,7 @@ async def until(check: Callable[[], object], what: str) -> None:
 
 
 @scenario("taken", "taken.apart")
-def taken(scale: Scale) -> list[Result]:
+def mute_delay(scale: Scale) -> list[Result]:
     results: list[Result] = []
     for key, processes in (("taken", "0"), ("taken.apart", "1")):
         found = run_with_server(
@@ -210,7 +210,7 @@ FAILURES: dict[str, tuple[str, Callable[[Server], object]]] = {
 
 
 @scenario(*FAILURES)
-def back(scale: Scale) -> list[Result]:
+def call_recovery(scale: Scale) -> list[Result]:
     """Let three browsers talk, then stop or kill their server or voice process."""
     results: list[Result] = []
     for key, (processes, end) in FAILURES.items():
@@ -256,7 +256,7 @@ UNMUTE_JS = "() => { loud.gain.value = 1; return performance.timeOrigin + perfor
 
 
 @scenario("ring")
-def ring(scale: Scale) -> list[Result]:
+def speaking_indicator(scale: Scale) -> list[Result]:
     """Measure the time from a user's first sound to the speaking ring on another screen."""
 
     async def measured(server: Server) -> list[float]:

@@ -48,7 +48,7 @@ from tests.support.memory_stores import MemoryLog
 
 
 class ImportEnv:
-    """An operator who moves the old community to a house, for dan."""
+    """An operator who imports the old community for dan."""
 
     def __init__(self, app: AppHarness, old: FakeSource, owner: int) -> None:
         self.app, self.runtime, self.old, self.owner = app, app.leader, old, owner

@@ -65,7 +65,7 @@ class AnnouncementEnv:
 
 
 @pytest.fixture
-async def paper(app: AppHarness) -> AnnouncementEnv:
+async def news_env(app: AppHarness) -> AnnouncementEnv:
     made = AnnouncementEnv(app)
     news = {"name": "news", "type": 5}
     made.news = int((await app.call("create_guild_channel", ANN, news, guild_id=GUILD))["id"])
@@ -84,116 +84,118 @@ async def paper(app: AppHarness) -> AnnouncementEnv:
     return made
 
 
-async def test_following_creates_one_webhook_without_a_token(paper: AnnouncementEnv) -> None:
-    app, shown = paper.app, await paper.shown()
+async def test_following_creates_one_webhook_without_a_token(news_env: AnnouncementEnv) -> None:
+    app, shown = news_env.app, await news_env.shown()
     assert (shown["type"], shown["name"], "token" in shown) == (2, "Den #news", False)
     assert (shown["source_guild"]["name"], shown["source_channel"]["name"]) == ("Den", "news")
-    note = (await app.call("list_messages", BOB, channel_id=paper.inbox))[0]
-    source = {"type": 0, "channel_id": str(paper.news), "guild_id": str(GUILD)}
+    note = (await app.call("list_messages", BOB, channel_id=news_env.inbox))[0]
+    source = {"type": 0, "channel_id": str(news_env.news), "guild_id": str(GUILD)}
     assert (note["type"], note["content"], note["message_reference"]) == (12, "Den #news", source)
-    body = {"webhook_channel_id": paper.inbox}
-    again = await app.call("follow_channel", BOB, body, channel_id=paper.news)
+    body = {"webhook_channel_id": news_env.inbox}
+    again = await app.call("follow_channel", BOB, body, channel_id=news_env.news)
     assert again["webhook_id"] == shown["id"]
-    at: Any = {"webhook_id": paper.webhook}
+    at: Any = {"webhook_id": news_env.webhook}
     await app.expect_error(WEBHOOK_WITHOUT_TOKEN, "replace_webhook_token", BOB, **at)
     await app.expect_error(INVALID_WEBHOOK_TOKEN, "execute_webhook", 0, {}, webhook_token="", **at)
     for error, who, source_id, target_id in (
-        (WRONG_CHANNEL_TYPE, BOB, TEXT, paper.inbox),
-        (MISSING_PERMISSIONS, BOB, paper.news, TEXT),
-        (MISSING_ACCESS, ANN, paper.news, paper.inbox),
-        (INVALID_FORM, ANN, paper.news, paper.news),
+        (WRONG_CHANNEL_TYPE, BOB, TEXT, news_env.inbox),
+        (MISSING_PERMISSIONS, BOB, news_env.news, TEXT),
+        (MISSING_ACCESS, ANN, news_env.news, news_env.inbox),
+        (INVALID_FORM, ANN, news_env.news, news_env.news),
     ):
         body = {"webhook_channel_id": target_id}
         await app.expect_error(error, "follow_channel", who, body, channel_id=source_id)
 
 
-async def test_edits_and_the_deletion_reach_the_copy(paper: AnnouncementEnv) -> None:
-    app = paper.app
-    await post(app, ANN, paper.news, {"content": "Not published"})
-    at = await paper.publish(await uploaded_file(app), content=f"@everyone <@{BOB}>")
-    (copy,) = await paper.copies()
-    assert (copy["author"]["username"], copy["webhook_id"]) == ("Den #news", str(paper.webhook))
+async def test_edits_and_the_deletion_reach_the_copy(news_env: AnnouncementEnv) -> None:
+    app = news_env.app
+    await post(app, ANN, news_env.news, {"content": "Not published"})
+    at = await news_env.publish(await uploaded_file(app), content=f"@everyone <@{BOB}>")
+    (copy,) = await news_env.copies()
+    assert (copy["author"]["username"], copy["webhook_id"]) == ("Den #news", str(news_env.webhook))
     assert (copy["mention_everyone"], copy["mentions"]) == (False, [])
     assert copy["message_reference"]["message_id"] == str(at["message_id"])
     assert "referenced_message" not in copy
     await app.call("update_message", ANN, {"content": "Corrected"}, **at)
-    (edited,) = await paper.copies()
+    (edited,) = await news_env.copies()
     assert (edited["id"], edited["content"]) == (copy["id"], "Corrected")
     assert edited["edited_timestamp"]
     assert edited["attachments"] == copy["attachments"] != []
     await app.call("delete_message", ANN, **at)
-    (gone,) = await paper.copies()
+    (gone,) = await news_env.copies()
     assert (gone["content"], gone["flags"]) == ("[Original Message Deleted]", 2 | 8)
     assert gone["attachments"] == []
     assert await app.leader.metadata.file(int(copy["attachments"][0]["id"])) is None
 
 
-async def test_a_restored_original_fills_its_copy_again(paper: AnnouncementEnv) -> None:
-    app, at = paper.app, await paper.publish()
-    before = await paper.copies()
+async def test_a_restored_original_fills_its_copy_again(news_env: AnnouncementEnv) -> None:
+    app, at = news_env.app, await news_env.publish()
+    before = await news_env.copies()
     await app.call("delete_message", CAT, **at)
-    assert await paper.copies() != before
+    assert await news_env.copies() != before
     await undo(app)
-    assert await paper.copies() == before
+    assert await news_env.copies() == before
 
 
-async def test_a_crash_neither_loses_nor_repeats_a_copy(paper: AnnouncementEnv) -> None:
-    runtime, at = paper.app.leader, await paper.publish()
+async def test_a_crash_neither_loses_nor_repeats_a_copy(news_env: AnnouncementEnv) -> None:
+    runtime, at = news_env.app.leader, await news_env.publish()
     rows = await runtime.log.journal(0, 100)
     await crossposts.derive(runtime, rows)
     # The copy is posted, but neither its row nor the consumer's cursor were stored.
     (row,) = await runtime.metadata.list_crossposts([at["message_id"]])
     await runtime.write([replace(row, copy_id=None)])
-    await paper.app.call("update_message", ANN, {"content": "Later"}, **at)
-    assert [each["content"] for each in await paper.copies()] == ["Later"]
+    await news_env.app.call("update_message", ANN, {"content": "Later"}, **at)
+    assert [each["content"] for each in await news_env.copies()] == ["Later"]
     assert await runtime.metadata.list_crossposts([at["message_id"]]) == [row]
 
 
-async def test_a_deleted_copy_stays_deleted(paper: AnnouncementEnv) -> None:
-    app, at = paper.app, await paper.publish()
-    (copy,) = await paper.copies()
-    await app.call("delete_message", BOB, channel_id=paper.inbox, message_id=int(copy["id"]))
+async def test_a_deleted_copy_stays_deleted(news_env: AnnouncementEnv) -> None:
+    app, at = news_env.app, await news_env.publish()
+    (copy,) = await news_env.copies()
+    await app.call("delete_message", BOB, channel_id=news_env.inbox, message_id=int(copy["id"]))
     await app.call("update_message", ANN, {"content": "Again"}, **at)
-    assert await paper.copies() == []
+    assert await news_env.copies() == []
 
 
-async def test_only_deletions_arrive_after_following_has_stopped(paper: AnnouncementEnv) -> None:
-    app, at = paper.app, await paper.publish()
-    before = await paper.copies()
-    await app.call("delete_webhook", BOB, webhook_id=paper.webhook)
-    await paper.publish()
+async def test_only_deletions_arrive_after_following_has_stopped(news_env: AnnouncementEnv) -> None:
+    app, at = news_env.app, await news_env.publish()
+    before = await news_env.copies()
+    await app.call("delete_webhook", BOB, webhook_id=news_env.webhook)
+    await news_env.publish()
     await app.call("update_message", ANN, {"content": "Buy now"}, **at)
-    assert await paper.copies() == before
+    assert await news_env.copies() == before
     await app.call("delete_message", ANN, **at)
-    assert [each["flags"] for each in await paper.copies()] == [2 | 8]
+    assert [each["flags"] for each in await news_env.copies()] == [2 | 8]
 
 
-async def test_a_closed_channel_reaches_only_followers_who_see_it(paper: AnnouncementEnv) -> None:
-    app = paper.app
+async def test_a_closed_channel_reaches_only_followers_who_see_it(
+    news_env: AnnouncementEnv,
+) -> None:
+    app = news_env.app
 
     async def rule(id: int, kind: int, **bits: int) -> None:
-        at: Any = {"channel_id": paper.news, "overwrite_id": id}
+        at: Any = {"channel_id": news_env.news, "overwrite_id": id}
         await app.call("set_channel_permission_overwrite", ANN, {"type": kind, **bits}, **at)
 
     await rule(GUILD, 0, deny=P.VIEW_CHANNEL)
-    await paper.publish(content="Secret")
-    assert await paper.copies() == []
-    assert "source_channel" not in await paper.shown()
+    await news_env.publish(content="Secret")
+    assert await news_env.copies() == []
+    assert "source_channel" not in await news_env.shown()
     await rule(BOB, 1, allow=P.VIEW_CHANNEL)
-    await paper.publish(content="For Bob")
-    await paper.copies()
+    await news_env.publish(content="For Bob")
+    await news_env.copies()
     await rule(GUILD, 0)
     await app.call("delete_guild_member", ANN, guild_id=GUILD, user_id=BOB)
-    await paper.publish(content="For all")
-    assert [each["content"] for each in await paper.copies()] == ["For Bob"]
+    await news_env.publish(content="For all")
+    assert [each["content"] for each in await news_env.copies()] == ["For Bob"]
 
 
 @pytest.mark.parametrize("listed", [False, True])
 @pytest.mark.parametrize("how", ["leave_guild", "ban_user_from_guild", "suspend_user"])
 async def test_following_ends_with_the_followers_access(
-    paper: AnnouncementEnv, how: str, listed: bool
+    news_env: AnnouncementEnv, how: str, listed: bool
 ) -> None:
-    app = paper.app
+    app = news_env.app
     if listed:
         app.leader.settings = replace(app.leader.settings, discovery=True)
         await call_in_guild(app, "update_guild", ANN, {"features": ["DISCOVERABLE"]})
@@ -201,43 +203,45 @@ async def test_following_ends_with_the_followers_access(
         await operate(app, how, {"user": "bob"})
     else:
         await call_in_guild(app, how, BOB if how == "leave_guild" else ANN, user_id=BOB)
-    await paper.publish()
+    await news_env.publish()
     continues = listed and how == "leave_guild"
-    assert bool(await paper.copies()) == continues
-    (follower,) = await app.call("list_channel_followers", ANN, channel_id=paper.news)
+    assert bool(await news_env.copies()) == continues
+    (follower,) = await app.call("list_channel_followers", ANN, channel_id=news_env.news)
     assert follower["paused"] != continues
 
 
-async def test_a_banned_user_cannot_publish_into_the_guild(paper: AnnouncementEnv) -> None:
-    app = paper.app
-    club = int((await paper.shown())["guild_id"])
-    invite = await app.call("create_channel_invite", BOB, channel_id=paper.inbox)
+async def test_a_banned_user_cannot_publish_into_the_guild(news_env: AnnouncementEnv) -> None:
+    app = news_env.app
+    club = int((await news_env.shown())["guild_id"])
+    invite = await app.call("create_channel_invite", BOB, channel_id=news_env.inbox)
     await app.call("accept_invite", ANN, code=invite["code"])
     wish = {"permissions": P.ADMINISTRATOR}
     await app.call("update_guild_role", BOB, wish, guild_id=club, role_id=club)
     await app.call(
-        "follow_channel", ANN, {"webhook_channel_id": paper.inbox}, channel_id=paper.news
+        "follow_channel", ANN, {"webhook_channel_id": news_env.inbox}, channel_id=news_env.news
     )
     await app.call("ban_user_from_guild", BOB, guild_id=club, user_id=ANN)
-    await paper.publish()
-    assert await paper.copies() == []
+    await news_env.publish()
+    assert await news_env.copies() == []
 
 
-async def test_managers_list_and_remove_followers(paper: AnnouncementEnv) -> None:
-    app, remove = paper.app, "delete_channel_follower"
-    (follower,) = await app.call("list_channel_followers", ANN, channel_id=paper.news)
+async def test_managers_list_and_remove_followers(news_env: AnnouncementEnv) -> None:
+    app, remove = news_env.app, "delete_channel_follower"
+    (follower,) = await app.call("list_channel_followers", ANN, channel_id=news_env.news)
     assert (follower["guild"]["name"], follower["user"]["username"]) == ("Club", "bob")
     app.take_events()
-    await app.expect_error(UNKNOWN_WEBHOOK, remove, ANN, channel_id=TEXT, webhook_id=paper.webhook)
-    await app.call(remove, ANN, channel_id=paper.news, webhook_id=paper.webhook)
-    await paper.publish()
-    assert await paper.copies() == []
-    assert await app.call("list_channel_followers", ANN, channel_id=paper.news) == []
-    assert await app.call("list_channel_webhooks", BOB, channel_id=paper.inbox) == []
+    await app.expect_error(
+        UNKNOWN_WEBHOOK, remove, ANN, channel_id=TEXT, webhook_id=news_env.webhook
+    )
+    await app.call(remove, ANN, channel_id=news_env.news, webhook_id=news_env.webhook)
+    await news_env.publish()
+    assert await news_env.copies() == []
+    assert await app.call("list_channel_followers", ANN, channel_id=news_env.news) == []
+    assert await app.call("list_channel_webhooks", BOB, channel_id=news_env.inbox) == []
 
 
-async def test_publishing_has_its_rules(paper: AnnouncementEnv) -> None:
-    app, at = paper.app, await paper.publish()
+async def test_publishing_has_its_rules(news_env: AnnouncementEnv) -> None:
+    app, at = news_env.app, await news_env.publish()
     await app.expect_error(ALREADY_CROSSPOSTED, "crosspost_message", ANN, **at)
 
     async def place(who: int, channel: int, body: Json) -> Any:
@@ -245,15 +249,17 @@ async def test_publishing_has_its_rules(paper: AnnouncementEnv) -> None:
         return {"channel_id": channel, "message_id": int(made["id"])}
 
     for error, who, channel, body in (
-        (MISSING_PERMISSIONS, BOB, paper.news, {"content": "x"}),
+        (MISSING_PERMISSIONS, BOB, news_env.news, {"content": "x"}),
         (WRONG_CHANNEL_TYPE, ANN, TEXT, {"content": "x"}),
-        (INVALID_MESSAGE_TYPE, ANN, paper.news, {"poll": question()}),
+        (INVALID_MESSAGE_TYPE, ANN, news_env.news, {"poll": question()}),
     ):
         await app.expect_error(error, "crosspost_message", who, **await place(ANN, channel, body))
     for who in (BOB, CAT):
-        await app.call("crosspost_message", who, **await place(BOB, paper.news, {"content": "x"}))
+        await app.call(
+            "crosspost_message", who, **await place(BOB, news_env.news, {"content": "x"})
+        )
     for _ in range(9):
-        await paper.publish()
-    last = await place(ANN, paper.news, {"content": "x"})
+        await news_env.publish()
+    last = await place(ANN, news_env.news, {"content": "x"})
     await app.expect_error(RATE_LIMITED, "crosspost_message", ANN, **last)
-    assert len(await paper.copies()) == 12
+    assert len(await news_env.copies()) == 12

@@ -36,7 +36,7 @@ from tests.contract.search.test_bulk import writers
 
 
 @pytest.fixture
-async def alone() -> AsyncIterator[AppHarness]:
+async def solo_app() -> AsyncIterator[AppHarness]:
     made = await AppHarness.build(1)
     yield made
     await made.close()
@@ -143,23 +143,23 @@ async def test_results_are_messages_without_reactions(app: AppHarness) -> None:
     ],
 )
 async def test_queries_that_find_a_text(
-    alone: AppHarness, text: str, query: str, there: bool
+    solo_app: AppHarness, text: str, query: str, there: bool
 ) -> None:
-    message = await say(alone, ANN, text)
-    assert await result_ids(alone, content=query) == [message] * there
+    message = await say(solo_app, ANN, text)
+    assert await result_ids(solo_app, content=query) == [message] * there
 
 
-async def test_slop_is_accepted_and_has_no_effect(alone: AppHarness) -> None:
-    message = await say(alone, ANN, "one a b c d two")
+async def test_slop_is_accepted_and_has_no_effect(solo_app: AppHarness) -> None:
+    message = await say(solo_app, ANN, "one a b c d two")
     for slop in (0, 3, 100):
-        assert await result_ids(alone, content="one two", slop=slop) == [message]
+        assert await result_ids(solo_app, content="one two", slop=slop) == [message]
 
 
-async def test_file_names_are_searched(alone: AppHarness) -> None:
-    file = await uploaded_file(alone, filename="報告書 final.pdf")
-    made = await alone.call("create_message", ANN, {}, uploads=[file], channel_id=TEXT)
+async def test_file_names_are_searched(solo_app: AppHarness) -> None:
+    file = await uploaded_file(solo_app, filename="報告書 final.pdf")
+    made = await solo_app.call("create_message", ANN, {}, uploads=[file], channel_id=TEXT)
     for query in ({"content": "final 報告"}, {"attachment_extension": "pdf"}):
-        assert await result_ids(alone, **query) == [int(made["id"])]
+        assert await result_ids(solo_app, **query) == [int(made["id"])]
 
 
 async def test_every_filter(app: AppHarness) -> None:
@@ -246,12 +246,12 @@ async def test_files_are_found_by_kind_and_name(app: AppHarness) -> None:
     assert await result_ids(app, has="-file") == []
 
 
-async def test_pages_and_relevance(alone: AppHarness) -> None:
-    ids = [await say(alone, ANN, "word" + " more" * i) for i in (3, 0, 2, 1)]
+async def test_pages_and_relevance(solo_app: AppHarness) -> None:
+    ids = [await say(solo_app, ANN, "word" + " more" * i) for i in (3, 0, 2, 1)]
     newest = ids[::-1]
 
     async def page(**query: Any) -> list[int]:
-        reply = await run_search(alone, content="word", **query)
+        reply = await run_search(solo_app, content="word", **query)
         assert reply["total_results"] == 4
         return [int(message["id"]) for (message,) in reply["messages"]]
 
@@ -261,13 +261,13 @@ async def test_pages_and_relevance(alone: AppHarness) -> None:
     assert await page(sort_by="relevance") == [ids[1], ids[3], ids[2], ids[0]]
 
 
-async def test_author_type_of_bots(alone: AppHarness) -> None:
-    alone.bots.add(BOB)
-    user = alone.leader.user(BOB)
-    await alone.leader.save([User(id=BOB, username=user.username, bot=True)])
-    message = await say(alone, BOB, "beep")
-    assert await result_ids(alone, author_type="bot") == [message]
-    assert await result_ids(alone, author_type="user") == []
+async def test_author_type_of_bots(solo_app: AppHarness) -> None:
+    solo_app.bots.add(BOB)
+    user = solo_app.leader.user(BOB)
+    await solo_app.leader.save([User(id=BOB, username=user.username, bot=True)])
+    message = await say(solo_app, BOB, "beep")
+    assert await result_ids(solo_app, author_type="bot") == [message]
+    assert await result_ids(solo_app, author_type="user") == []
 
 
 async def test_bots_without_message_content_cannot_search(app: AppHarness) -> None:
@@ -332,7 +332,7 @@ async def test_nsfw_channels_need_include_nsfw(app: AppHarness) -> None:
     assert reply["total_results"] == 1
 
 
-async def test_search_works_with_many_channels(alone: AppHarness) -> None:
+async def test_search_works_with_many_channels(solo_app: AppHarness) -> None:
     many = [
         Channel(id=3000 + i, guild_id=GUILD, type=ChannelType.GUILD_TEXT, name=f"c{i}")
         for i in range(10)
@@ -341,19 +341,19 @@ async def test_search_works_with_many_channels(alone: AppHarness) -> None:
     dark = Channel(
         id=3999, guild_id=GUILD, type=ChannelType.GUILD_TEXT, name="dark", overwrites=closed
     )
-    aggregate = await alone.leader.load_aggregate(GUILD)
+    aggregate = await solo_app.leader.load_aggregate(GUILD)
     async with aggregate.call_state.lock:
-        await alone.leader.commit(aggregate, [*many, dark], [], [])
-    ids = [await say(alone, ANN, "hey", channel.id) for channel in (*many, dark)]
-    opened = await alone.call("create_dm", ANN, {"recipient_id": str(BOB)})
+        await solo_app.leader.commit(aggregate, [*many, dark], [], [])
+    ids = [await say(solo_app, ANN, "hey", channel.id) for channel in (*many, dark)]
+    opened = await solo_app.call("create_dm", ANN, {"recipient_id": str(BOB)})
     # Test a guild with most of all messages, and a private channel with most of them.
     for _ in range(2):
         for who, sees in ((ANN, ids), (BOB, ids[:-1])):
-            assert await result_ids(alone, who, content="hey") == sees[::-1]
-            assert (await run_search(alone, who, content="hey"))["total_results"] == len(sees)
-        assert await result_ids(alone, BOB) == ids[-2::-1]
+            assert await result_ids(solo_app, who, content="hey") == sees[::-1]
+            assert (await run_search(solo_app, who, content="hey"))["total_results"] == len(sees)
+        assert await result_ids(solo_app, BOB) == ids[-2::-1]
         for _ in range(len(ids) + 1):
-            await say(alone, ANN, "hey", int(opened["id"]))
+            await say(solo_app, ANN, "hey", int(opened["id"]))
 
 
 async def test_only_its_members_can_search_a_dm(app: AppHarness) -> None:
@@ -399,117 +399,117 @@ async def test_a_search_without_a_ready_index_gets_202(app: AppHarness) -> None:
 
 
 async def test_a_rebuilt_index_finds_the_same_messages(
-    alone: AppHarness, monkeypatch: pytest.MonkeyPatch
+    solo_app: AppHarness, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(search, "BUILD_PAGE_SIZE", 2)
-    ids = [await say(alone, ANN, f"word {i}", (TEXT, HIDDEN)[i % 2]) for i in range(7)]
-    await alone.call("create_pin", ANN, channel_id=TEXT, message_id=ids[2])
-    assert await result_ids(alone, content="word") == ids[::-1]
-    assert await clear_search_index(alone.leader) == 7
-    alone.take_events()
+    ids = [await say(solo_app, ANN, f"word {i}", (TEXT, HIDDEN)[i % 2]) for i in range(7)]
+    await solo_app.call("create_pin", ANN, channel_id=TEXT, message_id=ids[2])
+    assert await result_ids(solo_app, content="word") == ids[::-1]
+    assert await clear_search_index(solo_app.leader) == 7
+    solo_app.take_events()
     asked = {"query": {}, "guild_id": GUILD}
-    await alone.expect_error(INDEX_NOT_READY, "guild_search", ANN, **asked)
+    await solo_app.expect_error(INDEX_NOT_READY, "guild_search", ANN, **asked)
     # Changes during the rebuild are not lost, whether their messages are indexed already or not.
-    assert await search.step(alone.leader) == 2
-    await alone.call("delete_message", ANN, channel_id=TEXT, message_id=ids[0])
-    late = await say(alone, ANN, "word late")
-    assert await result_ids(alone, content="word") == [late, *ids[:0:-1]]
-    assert await result_ids(alone, pinned="true") == [ids[2]]
-    assert await check_stores(alone.leader) == []
+    assert await search.step(solo_app.leader) == 2
+    await solo_app.call("delete_message", ANN, channel_id=TEXT, message_id=ids[0])
+    late = await say(solo_app, ANN, "word late")
+    assert await result_ids(solo_app, content="word") == [late, *ids[:0:-1]]
+    assert await result_ids(solo_app, pinned="true") == [ids[2]]
+    assert await check_stores(solo_app.leader) == []
 
 
 async def test_another_process_indexes_a_busy_chat(
-    alone: AppHarness, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+    solo_app: AppHarness, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     monkeypatch.setattr(search, "BUSY_BULK_SIZE", 5)
     monkeypatch.setattr(load, "RATE_WINDOW_S", 0)
     monkeypatch.setattr(load, "BUSY_CALLS_PER_S", 0)
     monkeypatch.setattr(bulk, "STEP_TIMEOUT_S", 100)  # Other tests leave little spare time.
-    assert alone.leader.search.index is not None
-    await alone.leader.search.index.close()
-    alone.leader.search.index = await FtsIndex.open(tmp_path / "search.db")
-    await search.catch_up(alone.leader)
+    assert solo_app.leader.search.index is not None
+    await solo_app.leader.search.index.close()
+    solo_app.leader.search.index = await FtsIndex.open(tmp_path / "search.db")
+    await search.catch_up(solo_app.leader)
     ids = []
     for count, processes in ((4, 0), (5, 1), (1, 1)):
-        ids += [await say(alone, ANN, "word") for _ in range(count)]
-        assert await result_ids(alone, content="word") == ids[::-1]
+        ids += [await say(solo_app, ANN, "word") for _ in range(count)]
+        assert await result_ids(solo_app, content="word") == ids[::-1]
         assert len(writers(tmp_path)) == processes
 
 
 async def test_new_messages_are_found_while_the_index_is_renewed(
-    alone: AppHarness, monkeypatch: pytest.MonkeyPatch
+    solo_app: AppHarness, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(search, "BUILD_PAGE_SIZE", 2)
-    ids = [await say(alone, ANN, f"word {i}") for i in range(7)]
-    assert await result_ids(alone, content="word") == ids[::-1]
-    index = alone.leader.search.index
+    ids = [await say(solo_app, ANN, f"word {i}") for i in range(7)]
+    assert await result_ids(solo_app, content="word") == ids[::-1]
+    index = solo_app.leader.search.index
     assert index is not None
     # An upgrade with a new index format leaves this state.
     progress = await index.progress()
     await index.put((), (), type(progress)(progress.cursor, renewing=True))
-    late = await say(alone, ANN, "word late")
-    await alone.call("delete_message", ANN, channel_id=TEXT, message_id=ids[0])
-    assert await search.step(alone.leader)
+    late = await say(solo_app, ANN, "word late")
+    await solo_app.call("delete_message", ANN, channel_id=TEXT, message_id=ids[0])
+    assert await search.step(solo_app.leader)
     query = {"content": "word"}
-    reply = await alone.call("guild_search", ANN, query=query, guild_id=GUILD)
+    reply = await solo_app.call("guild_search", ANN, query=query, guild_id=GUILD)
     assert [int(message[0]["id"]) for message in reply["messages"]] == [late, *ids[:0:-1]]
     assert reply["doing_deep_historical_index"]
-    reply = await run_search(alone, content="word")
+    reply = await run_search(solo_app, content="word")
     assert (reply["total_results"], reply["doing_deep_historical_index"]) == (7, False)
 
 
 async def test_a_gap_in_the_journal_rebuilds_the_index(
-    alone: AppHarness, monkeypatch: pytest.MonkeyPatch
+    solo_app: AppHarness, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    first = await say(alone, ANN, "word")
-    assert await result_ids(alone, content="word") == [first]
-    ids = [await say(alone, ANN, "word") for _ in range(3)]
-    rows = await alone.leader.log.journal(0, 100)
-    await alone.leader.log.trim(rows[-1].n)
-    assert await result_ids(alone, content="word") == [*ids[::-1], first]
+    first = await say(solo_app, ANN, "word")
+    assert await result_ids(solo_app, content="word") == [first]
+    ids = [await say(solo_app, ANN, "word") for _ in range(3)]
+    rows = await solo_app.leader.log.journal(0, 100)
+    await solo_app.leader.log.trim(rows[-1].n)
+    assert await result_ids(solo_app, content="word") == [*ids[::-1], first]
 
 
-async def test_an_older_log_rebuilds_the_index(alone: AppHarness) -> None:
-    await say(alone, ANN, "word")
-    await search.catch_up(alone.leader)
-    assert alone.leader.search.index is not None
-    progress = await alone.leader.search.index.progress()
+async def test_an_older_log_rebuilds_the_index(solo_app: AppHarness) -> None:
+    await say(solo_app, ANN, "word")
+    await search.catch_up(solo_app.leader)
+    assert solo_app.leader.search.index is not None
+    progress = await solo_app.leader.search.index.progress()
     ahead = type(progress)(progress.cursor + 5, built=True)
-    await alone.leader.search.index.put((), (), ahead)
-    assert len(await result_ids(alone, content="word")) == 1
-    assert await alone.leader.search.index.progress() == progress
+    await solo_app.leader.search.index.put((), (), ahead)
+    assert len(await result_ids(solo_app, content="word")) == 1
+    assert await solo_app.leader.search.index.progress() == progress
 
 
-async def test_deleting_a_channel_removes_its_messages_from_the_index(alone: AppHarness) -> None:
-    await say(alone, ANN, "x")
-    kept = await say(alone, ANN, "y", HIDDEN)
-    await search.catch_up(alone.leader)
-    await alone.call("delete_channel", ANN, channel_id=TEXT)
-    assert await result_ids(alone) == [kept]
-    await expire(alone)
-    assert await search.prune_deleted_channels(alone.leader) == 1
-    assert await search.prune_deleted_channels(alone.leader) == 0
-    assert alone.leader.search.index is not None
-    assert await alone.leader.search.index.channels() == [HIDDEN]
-    assert await alone.leader.search.index.count() == 1
-    assert await check_stores(alone.leader) == []
+async def test_deleting_a_channel_removes_its_messages_from_the_index(solo_app: AppHarness) -> None:
+    await say(solo_app, ANN, "x")
+    kept = await say(solo_app, ANN, "y", HIDDEN)
+    await search.catch_up(solo_app.leader)
+    await solo_app.call("delete_channel", ANN, channel_id=TEXT)
+    assert await result_ids(solo_app) == [kept]
+    await expire(solo_app)
+    assert await search.prune_deleted_channels(solo_app.leader) == 1
+    assert await search.prune_deleted_channels(solo_app.leader) == 0
+    assert solo_app.leader.search.index is not None
+    assert await solo_app.leader.search.index.channels() == [HIDDEN]
+    assert await solo_app.leader.search.index.count() == 1
+    assert await check_stores(solo_app.leader) == []
 
 
 async def test_the_index_follows_new_messages_in_the_background(
-    alone: AppHarness, monkeypatch: pytest.MonkeyPatch
+    solo_app: AppHarness, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(search, "BATCH_DELAY_S", 0.0)
-    alone.leader.tasks.start(search.run(alone.leader), name="search")
-    await say(alone, ANN, "word")
-    assert alone.leader.search.index is not None
+    solo_app.leader.tasks.start(search.run(solo_app.leader), name="search")
+    await say(solo_app, ANN, "word")
+    assert solo_app.leader.search.index is not None
     async with asyncio.timeout(10):
-        while not await alone.leader.search.index.count():
+        while not await solo_app.leader.search.index.count():
             pass
-        await clear_search_index(alone.leader)
-        indexing = alone.leader.search
+        await clear_search_index(solo_app.leader)
+        indexing = solo_app.leader.search
         # The index is complete again, and its status says so.
         while (
-            not await alone.leader.search.index.count()
+            not await solo_app.leader.search.index.count()
             or not indexing.ready
             or indexing.behind_since
         ):
@@ -520,7 +520,7 @@ VOCABULARY = ["ant", "bee", "beetle", "cat", "dog", "東京", "京都", "é", "a
 SEED = 20_261_127
 
 
-async def test_results_equal_a_scan_of_all_messages(alone: AppHarness) -> None:
+async def test_results_equal_a_scan_of_all_messages(solo_app: AppHarness) -> None:
     """Compare random messages, edits, deletions, pins and permissions with a simple scan."""
     dice = random.Random(SEED)
     texts: dict[int, tuple[int, int, str]] = {}
@@ -528,12 +528,12 @@ async def test_results_equal_a_scan_of_all_messages(alone: AppHarness) -> None:
     hidden = False
     for round_ in range(12):
         for _ in range(10):
-            alone.clock.seconds += 10
+            solo_app.clock.seconds += 10
             content = " ".join(dice.choices(VOCABULARY, k=dice.randint(1, 6)))
             act, channel = dice.random(), dice.choice([TEXT, HIDDEN])
             if act < 0.6 or not texts:
                 who = ANN if hidden else dice.choice([ANN, CAT])
-                texts[await say(alone, who, content, channel)] = (channel, who, content)
+                texts[await say(solo_app, who, content, channel)] = (channel, who, content)
                 continue
             message = dice.choice([*texts])
             channel, who, _ = texts[message]
@@ -541,23 +541,23 @@ async def test_results_equal_a_scan_of_all_messages(alone: AppHarness) -> None:
             if hidden and who == CAT:
                 continue
             if act < 0.8:
-                await alone.call("update_message", who, {"content": content}, **at)
+                await solo_app.call("update_message", who, {"content": content}, **at)
                 texts[message] = (channel, who, content)
             elif act < 0.9:
-                await alone.call("delete_message", who, **at)
+                await solo_app.call("delete_message", who, **at)
                 del texts[message]
                 pins.discard(message)
             elif message not in pins:
-                await alone.call("create_pin", ANN, **at)
+                await solo_app.call("create_pin", ANN, **at)
                 pins.add(message)
         if dice.random() < 0.5:
             hidden = not hidden
             bit = str(int(P.VIEW_CHANNEL if dice.random() < 0.5 else P.READ_MESSAGE_HISTORY))
             body = {"type": 0, "deny": bit if hidden else "0", "allow": "0"}
             at = {"channel_id": TEXT, "overwrite_id": GUILD}
-            await alone.call("set_channel_permission_overwrite", ANN, body, **at)
+            await solo_app.call("set_channel_permission_overwrite", ANN, body, **at)
         if round_ == 6:
-            await clear_search_index(alone.leader)
+            await clear_search_index(solo_app.leader)
         for who, sees in ((ANN, {TEXT, HIDDEN}), (BOB, set() if hidden else {TEXT})):
             word = dice.choice(VOCABULARY)
             author, pinned = dice.choice([ANN, CAT]), dice.random() < 0.5
@@ -569,19 +569,19 @@ async def test_results_equal_a_scan_of_all_messages(alone: AppHarness) -> None:
                 if _has(tokenize(text), wanted)
             ]
             query = {"content": f'"{word}"', "author_id": author, "pinned": str(pinned).lower()}
-            reply = await run_search(alone, who, **query)
+            reply = await run_search(solo_app, who, **query)
             ids = [int(message["id"]) for (message,) in reply["messages"]]
             where = f"seed {SEED}, round {round_}, {query}"
             assert reply["total_results"] == len(expected), where
             assert ids == sorted(expected, reverse=True)[:25], where
-    assert await check_stores(alone.leader) == []
+    assert await check_stores(solo_app.leader) == []
 
 
 def _has(text: list[str], phrase: list[str]) -> bool:
     return any(text[i : i + len(phrase)] == phrase for i in range(len(text)))
 
 
-async def test_an_unreadable_index_is_rebuilt(alone: AppHarness, tmp_path: Any) -> None:
+async def test_an_unreadable_index_is_rebuilt(solo_app: AppHarness, tmp_path: Any) -> None:
     path = tmp_path / "search.db"
     index = await FtsIndex.open(path)
     await index.close()

@@ -47,7 +47,7 @@ PIXEL = base64.b64encode(
 
 
 @pytest.fixture
-async def alone() -> AsyncIterator[AppHarness]:
+async def solo_app() -> AsyncIterator[AppHarness]:
     made = await AppHarness.build(1)
     yield made
     await made.close()
@@ -174,8 +174,8 @@ async def test_a_private_thread_is_restored_by_those_who_moderate_it(
     assert [each["content"] for each in await history(app, id)] == ["x", "kept"]
 
 
-async def test_images_of_roles_and_members_come_back(alone: AppHarness) -> None:
-    app, image = alone, f"data:image/gif;base64,{PIXEL}"
+async def test_images_of_roles_and_members_come_back(solo_app: AppHarness) -> None:
+    app, image = solo_app, f"data:image/gif;base64,{PIXEL}"
     await set_mod_permissions(app, MOD_PERMISSIONS | P.MANAGE_ROLES)
     vip = await create_role(app, "vip", BOB)
     await app.call("update_guild_role", ANN, {"icon": image}, role_id=vip, **GUILD_PARAMS)
@@ -219,9 +219,9 @@ async def test_the_job_erases_everything_when_the_time_is_over(app: AppHarness) 
 
 
 async def test_a_forum_returns_whole_and_leaves_no_file_or_word_in_the_end(
-    alone: AppHarness,
+    solo_app: AppHarness,
 ) -> None:
-    app, runtime = alone, alone.leader
+    app, runtime = solo_app, solo_app.leader
     forum = int((await make_forum(app))["id"])
     body = {"name": "post", "message": {"content": "treasure"}}
     post = int((await app.call("create_thread", BOB, body, channel_id=forum))["id"])
@@ -316,42 +316,46 @@ async def test_the_last_hour_is_deleted_where_the_caller_moderates(app: AppHarne
 
 @pytest.mark.parametrize("turns", [0, 1, 3])
 async def test_an_edit_during_the_deletion_is_what_comes_back(
-    alone: AppHarness, turns: int
+    solo_app: AppHarness, turns: int
 ) -> None:
-    at = {"channel_id": TEXT, "message_id": await send_message(alone, BOB, "my address")}
-    deleting = asyncio.create_task(alone.call("delete_message", CAT, **at))
+    at = {"channel_id": TEXT, "message_id": await send_message(solo_app, BOB, "my address")}
+    deleting = asyncio.create_task(solo_app.call("delete_message", CAT, **at))
     for _ in range(turns):
         await asyncio.sleep(0)
     text = "my address"
     try:
-        text = (await alone.call("update_message", BOB, {"content": "nothing"}, **at))["content"]
+        text = (await solo_app.call("update_message", BOB, {"content": "nothing"}, **at))["content"]
     except ApiError:
         assert turns
     await deleting
-    await undo(alone)
-    assert [each["content"] for each in await history(alone)] == [text]
+    await undo(solo_app)
+    assert [each["content"] for each in await history(solo_app)] == [text]
 
 
-async def test_a_restore_that_was_interrupted_is_finished(alone: AppHarness) -> None:
+async def test_a_restore_that_was_interrupted_is_finished(solo_app: AppHarness) -> None:
     """A full disk stops it before the log, as a crash would. One message is back already."""
-    log, ids = alone.leader.log, [await send_message(alone, BOB, text) for text in ("one", "two")]
+    log, ids = (
+        solo_app.leader.log,
+        [await send_message(solo_app, BOB, text) for text in ("one", "two")],
+    )
     assert isinstance(log, MemoryLog)
-    before, record = await history(alone), log.get(TEXT, ids[0])
-    await alone.call("delete_recent_messages", CAT, {"user_id": str(BOB)}, **GUILD_PARAMS)
+    before, record = await history(solo_app), log.get(TEXT, ids[0])
+    await solo_app.call("delete_recent_messages", CAT, {"user_id": str(BOB)}, **GUILD_PARAMS)
     log.full = True
     with pytest.raises(ApiError):
-        await undo(alone)
+        await undo(solo_app)
     log.full = False
-    await alone.leader.append(
-        await alone.leader.load_aggregate(GUILD), LogEntry(EntryKind.RESTORE, TEXT, ids[0], record)
+    await solo_app.leader.append(
+        await solo_app.leader.load_aggregate(GUILD),
+        LogEntry(EntryKind.RESTORE, TEXT, ids[0], record),
     )
-    await finish_restores(alone.leader)
-    assert await history(alone) == before
-    assert await alone.leader.metadata.list_unfinished_restores() == []
+    await finish_restores(solo_app.leader)
+    assert await history(solo_app) == before
+    assert await solo_app.leader.metadata.list_unfinished_restores() == []
 
 
-async def test_a_kicked_bot_takes_its_hidden_webhooks_along(alone: AppHarness) -> None:
-    app, directory = alone, alone.leader.metadata
+async def test_a_kicked_bot_takes_its_hidden_webhooks_along(solo_app: AppHarness) -> None:
+    app, directory = solo_app, solo_app.leader.metadata
     application = Application(id=3001, bot_id=3002, owner_id=ANN, name="Helper")
     await app.leader.save([User(id=3002, username="helper", bot=True), application])
     await app.call("create_webhook", ANN, {"name": "hook"}, channel_id=TEXT)

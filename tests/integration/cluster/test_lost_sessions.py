@@ -23,12 +23,12 @@ async def group(
         yield made
 
 
-async def take_over(group: InProcessCluster, crew: int, *workers: Follower) -> None:
+async def take_over(group: InProcessCluster, pool_size: int, *workers: Follower) -> None:
     """Begin a new leader, which only the first of the workers has found."""
     for worker in workers:
         worker.line.join_request = replace(
             worker.line.join_request,
-            crew=crew,
+            crew=pool_size,
             place=worker.line.join_request.place or worker.line.join_request.number,
         )
         await worker.cut()

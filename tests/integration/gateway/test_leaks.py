@@ -471,7 +471,7 @@ async def game(
         playing.check()
         assert guilds_shown == []
     except AssertionError as error:
-        raise AssertionError(f"seed {seed}, worlds {runtimes}: {error}") from error
+        raise AssertionError(f"seed {seed}, runtimes {runtimes}: {error}") from error
     finally:
         await gateway_env.close()
 
@@ -486,7 +486,7 @@ async def test_every_session_gets_exactly_the_events_that_it_may_see(
                 await playing.step()
             total += playing.check()
             psst += playing.psst
-    assert total > 100 * ROUNDS, "the worlds are too quiet to prove anything"
+    assert total > 100 * ROUNDS, "the guilds are too quiet to prove anything"
     assert psst > ROUNDS, "and in private"
 
 

@@ -74,11 +74,11 @@ class Watched:
 
 
 class Scene:
-    """The guild of one case with its channel. The watchers have the role `crew`."""
+    """The guild of one case with its channel. The watchers have the role `team`."""
 
     guild: int
     room: int
-    crew: int
+    team: int
     spare: int
 
     def __init__(self, watched: Watched) -> None:
@@ -94,20 +94,20 @@ class Scene:
         return answer.body
 
     async def build(self, setting: dict[str, Any]) -> None:
-        """Create the guild: `everyone` and `crew` are base permissions, `overwrites` belong to the
+        """Create the guild: `everyone` and `team` are base permissions, `overwrites` belong to the
         channel.
 
-        Overwrites name "everyone", "crew", "spare" or "watchers".
+        Overwrites name "everyone", "team", "spare" or "watchers".
         """
         self.guild, _ = self.server.guild("Scene", "owner")
         for watcher in self.watchers:
             self.server.admin_call("join_guild", {"user": str(watcher.id)}, guild_id=self.guild)
         everyone = setting.get("everyone", DEFAULT_PERMISSIONS)
         await self.do("PATCH", f"/guilds/{self.guild}/roles/{self.guild}", permissions=everyone)
-        self.crew = await self.role(setting.get("crew", 0))
+        self.team = await self.role(setting.get("team", 0))
         self.spare = await self.role(setting.get("spare", 0))
         for watcher in self.watchers:
-            await self.give(watcher, self.crew)
+            await self.give(watcher, self.team)
         made = await self.do(
             "POST",
             f"/guilds/{self.guild}/channels",
@@ -207,7 +207,7 @@ async def take_spare(scene: Scene) -> None:
 async def put_spare_into_roles(scene: Scene) -> None:
     for watcher in scene.watchers:
         path = f"/guilds/{scene.guild}/members/{watcher.id}"
-        await scene.do("PATCH", path, roles=[scene.crew, scene.spare])
+        await scene.do("PATCH", path, roles=[scene.team, scene.spare])
 
 
 async def delete_spare(scene: Scene) -> None:
@@ -247,7 +247,7 @@ class Case(Struct):
 
 
 HIDDEN = {"overwrites": {"everyone": (0, VIEW)}}
-FOR_CREW = {"overwrites": {"everyone": (0, VIEW), "crew": (VIEW, 0)}}
+FOR_TEAM = {"overwrites": {"everyone": (0, VIEW), "team": (VIEW, 0)}}
 FOR_SPARE = {"overwrites": {"everyone": (0, VIEW), "spare": (VIEW, 0)}}
 NOT_SPARE = {"overwrites": {"spare": (0, VIEW)}}
 FOR_WATCHERS = {"overwrites": {"everyone": (0, VIEW), "watchers": (VIEW, 0)}}
@@ -259,7 +259,7 @@ CASES: dict[str, Case] = {
         set_overwrite("everyone", 0, VIEW), True, False, updates=True
     ),
     "overwrite of a role shows": Case(
-        set_overwrite("crew", VIEW, 0), False, True, HIDDEN, updates=True
+        set_overwrite("team", VIEW, 0), False, True, HIDDEN, updates=True
     ),
     "overwrite of a member hides": Case(
         set_overwrite("watchers", 0, VIEW), True, False, updates=True
@@ -268,7 +268,7 @@ CASES: dict[str, Case] = {
         set_overwrite("watchers", VIEW, 0), False, True, HIDDEN, updates=True
     ),
     "overwrite of a role deleted hides": Case(
-        delete_overwrite("crew"), True, False, FOR_CREW, updates=True
+        delete_overwrite("team"), True, False, FOR_TEAM, updates=True
     ),
     "overwrite of a role deleted shows": Case(
         delete_overwrite("everyone"), False, True, HIDDEN, updates=True
@@ -287,18 +287,18 @@ CASES: dict[str, Case] = {
         set_overwrite("spare", 0, VIEW), True, True, updates=True
     ),
     "permissions of a role hide": Case(
-        role_permissions("crew", 0), True, False, {"everyone": TALK, "crew": VIEW}
+        role_permissions("team", 0), True, False, {"everyone": TALK, "team": VIEW}
     ),
     "permissions of a role show": Case(
-        role_permissions("crew", VIEW), False, True, {"everyone": TALK}
+        role_permissions("team", VIEW), False, True, {"everyone": TALK}
     ),
     "permissions of everyone hide": Case(role_permissions("everyone", TALK), True, False),
     "permissions of everyone show": Case(
         role_permissions("everyone", DEFAULT_PERMISSIONS), False, True, {"everyone": TALK}
     ),
-    "administrators see": Case(role_permissions("crew", P.ADMINISTRATOR), False, True, HIDDEN),
+    "administrators see": Case(role_permissions("team", P.ADMINISTRATOR), False, True, HIDDEN),
     "administrators no more": Case(
-        role_permissions("crew", 0), True, False, {**HIDDEN, "crew": P.ADMINISTRATOR}
+        role_permissions("team", 0), True, False, {**HIDDEN, "team": P.ADMINISTRATOR}
     ),
     "role given shows": Case(give_spare, False, True, FOR_SPARE),
     "role given hides": Case(give_spare, True, False, NOT_SPARE),

@@ -204,7 +204,7 @@ class Door:
 
 
 @pytest.fixture
-async def door() -> AsyncIterator[Door]:
+async def parser_server() -> AsyncIterator[Door]:
     made = Door()
     await made.listener.open()
     yield made
@@ -219,21 +219,21 @@ async def said(reader: asyncio.StreamReader) -> list[str]:
     return json.loads((await response(reader))[2])
 
 
-async def test_an_unusual_request_gives_the_connection_to_aiohttp(door: Door) -> None:
-    reader, writer = await door.ask("/api/1")
+async def test_an_unusual_request_gives_the_connection_to_aiohttp(parser_server: Door) -> None:
+    reader, writer = await parser_server.ask("/api/1")
     assert await said(reader) == ["ordinary", "/api/1", ""]
     data = request("POST", "/api/2", b"[1]")
     writer.write(data[:-1])
-    await wait_until(lambda: door.http.connections)
+    await wait_until(lambda: parser_server.http.connections)
     writer.write(data[-1:] + request("GET", "/api/3"))
     assert await said(reader) == ["aiohttp", "/api/2", "[1]"]
     assert await said(reader) == ["aiohttp", "/api/3", ""]
-    assert door.http.limiter.by_key == {"127.0.0.1": 1}
+    assert parser_server.http.limiter.by_key == {"127.0.0.1": 1}
 
 
-async def send_to_aiohttp(door: Door, writer: asyncio.StreamWriter, data: bytes) -> None:
+async def send_to_aiohttp(parser_server: Door, writer: asyncio.StreamWriter, data: bytes) -> None:
     """Send data and wait until the server has read it, so that later data arrives separately."""
-    (handler,) = door.http.connections
+    (handler,) = parser_server.http.connections
     handler._received_at = 0.0
     writer.write(data)
     await wait_until(lambda: handler._received_at)
@@ -248,18 +248,20 @@ async def load_page(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) 
         assert await said(reader) == ["aiohttp", "/api/streak", ""]
 
 
-async def test_api_calls_return_to_the_fast_path_after_a_page(door: Door) -> None:
-    reader, writer = await door.ask("/api/1")
+async def test_api_calls_return_to_the_fast_path_after_a_page(parser_server: Door) -> None:
+    reader, writer = await parser_server.ask("/api/1")
     await said(reader)
     for _ in range(3):
         await load_page(reader, writer)
         writer.write(request("GET", "/api/1"))
         assert await said(reader) == ["aiohttp", "/api/1", ""]
-        await wait_until(lambda: all(handler._is_idle() for handler in door.http.connections))
+        await wait_until(
+            lambda: all(handler._is_idle() for handler in parser_server.http.connections)
+        )
         writer.write(request("GET", "/api/2", b"", 'sec-ch-ua: "A";v="1"', "Via: 1.1 Caddy"))
         assert await said(reader) == ["ordinary", "/api/2", ""]
-        await wait_until(lambda: not door.http.connections)
-        assert door.http.limiter.by_key == {"127.0.0.1": 1}
+        await wait_until(lambda: not parser_server.http.connections)
+        assert parser_server.http.limiter.by_key == {"127.0.0.1": 1}
 
 
 SMUGGLED = request("GET", "/api/smuggled")
@@ -275,52 +277,58 @@ SMUGGLED = request("GET", "/api/smuggled")
     ],
     ids=["header", "body", "chunk"],
 )
-async def test_part_of_a_request_never_takes_the_fast_path(door: Door, outer: bytes) -> None:
-    reader, writer = await door.ask("/api/1")
+async def test_part_of_a_request_never_takes_the_fast_path(
+    parser_server: Door, outer: bytes
+) -> None:
+    reader, writer = await parser_server.ask("/api/1")
     await said(reader)
     await load_page(reader, writer)
     for part in filter(None, outer.partition(SMUGGLED)):
-        await send_to_aiohttp(door, writer, part)
+        await send_to_aiohttp(parser_server, writer, part)
     assert (await said(reader))[:2] == ["aiohttp", "/api/outer"]
-    assert door.taken == ["/api/1"]
+    assert parser_server.taken == ["/api/1"]
 
 
 @pytest.mark.parametrize(("count", "way"), [(1, "ordinary"), (3, "aiohttp")])
-async def test_early_requests_wait_for_their_turn(door: Door, count: int, way: str) -> None:
-    door.may_answer.clear()
-    reader, writer = await door.ask("/api/first")
+async def test_early_requests_wait_for_their_turn(
+    parser_server: Door, count: int, way: str
+) -> None:
+    parser_server.may_answer.clear()
+    reader, writer = await parser_server.ask("/api/first")
     writer.write(b"".join(request("GET", f"/api/{n}") for n in range(count)))
-    (caller,) = door.http.fast_connections
+    (caller,) = parser_server.http.fast_connections
     await wait_until(lambda: caller._buffer)
-    assert door.taken == ["/api/first"]
-    door.may_answer.set()
+    assert parser_server.taken == ["/api/first"]
+    parser_server.may_answer.set()
     assert await said(reader) == ["ordinary", "/api/first", ""]
     for n in range(count):
         assert await said(reader) == [way, f"/api/{n}", ""]
 
 
-async def test_no_call_runs_while_an_answer_is_unread(door: Door) -> None:
-    reader, writer = await door.ask("/api/big")
+async def test_no_call_runs_while_an_answer_is_unread(parser_server: Door) -> None:
+    reader, writer = await parser_server.ask("/api/big")
     writer.write(request("GET", "/api/next"))
-    (caller,) = door.http.fast_connections
+    (caller,) = parser_server.http.fast_connections
     await wait_until(lambda: caller._buffer and caller.running is None)
-    assert door.taken == ["/api/big"]
+    assert parser_server.taken == ["/api/big"]
     assert (await said(reader))[1] == "/api/big"
     assert await said(reader) == ["ordinary", "/api/next", ""]
 
 
-async def test_a_client_that_reads_nothing_is_cut(door: Door) -> None:
-    await door.ask("/api/big")
-    await wait_until(lambda: door.http.sweep() or not door.http.fast_connections)
-    assert door.http.slow == 1
+async def test_a_client_that_reads_nothing_is_cut(parser_server: Door) -> None:
+    await parser_server.ask("/api/big")
+    await wait_until(lambda: parser_server.http.sweep() or not parser_server.http.fast_connections)
+    assert parser_server.http.slow == 1
 
 
-async def test_a_connection_is_closed_after_idling_but_not_during_a_call(door: Door) -> None:
-    door.may_answer.clear()
-    reader, _ = await door.ask("/api/1")
-    (caller,), now = door.http.fast_connections, asyncio.get_running_loop().time
+async def test_a_connection_is_closed_after_idling_but_not_during_a_call(
+    parser_server: Door,
+) -> None:
+    parser_server.may_answer.clear()
+    reader, _ = await parser_server.ask("/api/1")
+    (caller,), now = parser_server.http.fast_connections, asyncio.get_running_loop().time
     assert caller.timeout_reason(now() + 2 * KEEPALIVE_TIMEOUT_S) is None
-    door.may_answer.set()
+    parser_server.may_answer.set()
     await said(reader)
     assert caller.timeout_reason(now() + KEEPALIVE_TIMEOUT_S - 5) is None
     assert not caller._transport.is_closing()
@@ -328,48 +336,52 @@ async def test_a_connection_is_closed_after_idling_but_not_during_a_call(door: D
     assert await reader.read() == b""
 
 
-async def test_half_a_later_head_is_cut(door: Door) -> None:
-    reader, writer = await door.ask("/api/1")
+async def test_half_a_later_head_is_cut(parser_server: Door) -> None:
+    reader, writer = await parser_server.ask("/api/1")
     await said(reader)
     writer.write(b"GET /api")
-    await wait_until(lambda: door.http.sweep() or door.http.slow)
+    await wait_until(lambda: parser_server.http.sweep() or parser_server.http.slow)
 
 
-async def test_the_last_answer_ends_the_connection(door: Door) -> None:
-    reader, _ = await door.ask("/api/last")
+async def test_the_last_answer_ends_the_connection(parser_server: Door) -> None:
+    reader, _ = await parser_server.ask("/api/last")
     assert (await response(reader))[1]["Connection"] == "close"
     assert await reader.read() == b""
 
 
 @pytest.mark.parametrize("ends_in_time", [True, False])
-async def test_a_server_that_stops_waits_for_its_calls(door: Door, ends_in_time: bool) -> None:
-    door.may_answer.clear()
-    reader, _ = await door.ask("/api/1")
-    (caller,) = door.http.fast_connections
-    stopping = asyncio.create_task(door.http.shutdown(30 if ends_in_time else 0.01))
+async def test_a_server_that_stops_waits_for_its_calls(
+    parser_server: Door, ends_in_time: bool
+) -> None:
+    parser_server.may_answer.clear()
+    reader, _ = await parser_server.ask("/api/1")
+    (caller,) = parser_server.http.fast_connections
+    stopping = asyncio.create_task(parser_server.http.shutdown(30 if ends_in_time else 0.01))
     if ends_in_time:
         await wait_until(lambda: not caller._transport.is_reading())
-        door.may_answer.set()
+        parser_server.may_answer.set()
         assert await said(reader) == ["ordinary", "/api/1", ""]
     await stopping
     assert await reader.read() == b""
 
 
-async def test_a_server_that_stops_waits_for_a_call_whose_client_has_left(door: Door) -> None:
-    door.may_answer.clear()
-    _, writer = await door.ask("/api/1")
-    (caller,) = door.http.fast_connections
+async def test_a_server_that_stops_waits_for_a_call_whose_client_has_left(
+    parser_server: Door,
+) -> None:
+    parser_server.may_answer.clear()
+    _, writer = await parser_server.ask("/api/1")
+    (caller,) = parser_server.http.fast_connections
     call = caller.running
     writer.transport.abort()
-    await wait_until(lambda: not door.http.limiter.by_key)
-    asyncio.get_running_loop().call_later(0.05, door.may_answer.set)
-    await door.http.shutdown(30)
+    await wait_until(lambda: not parser_server.http.limiter.by_key)
+    asyncio.get_running_loop().call_later(0.05, parser_server.may_answer.set)
+    await parser_server.http.shutdown(30)
     assert call.result() is None
 
 
-async def test_a_server_that_stops_waits_until_a_long_answer_is_read(door: Door) -> None:
-    reader, _ = await door.ask("/api/big")
-    stopping = asyncio.create_task(door.http.shutdown(30))
+async def test_a_server_that_stops_waits_until_a_long_answer_is_read(parser_server: Door) -> None:
+    reader, _ = await parser_server.ask("/api/big")
+    stopping = asyncio.create_task(parser_server.http.shutdown(30))
     assert not (await asyncio.wait([stopping], timeout=0.1))[0]
     assert (await said(reader))[1] == "/api/big"
     await stopping

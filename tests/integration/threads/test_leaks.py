@@ -262,18 +262,20 @@ class RandomThreadActions(RandomActions):
         return hidden
 
 
-@pytest.mark.parametrize("worlds", [1, 2])
+@pytest.mark.parametrize("runtimes", [1, 2])
 async def test_private_threads_stay_invisible_to_outsiders(
-    worlds: int, guilds_shown: list[str]
+    runtimes: int, guilds_shown: list[str]
 ) -> None:
     names: set[str] = set()
     hidden = 0
-    for seed in range(ROUNDS * size(1, 20) // worlds**2):
-        async with game(seed, worlds, guilds_shown, RandomThreadActions) as playing:
+    for seed in range(ROUNDS * size(1, 20) // runtimes**2):
+        async with game(seed, runtimes, guilds_shown, RandomThreadActions) as playing:
             assert isinstance(playing, RandomThreadActions)
             for _ in range(STEPS):
                 await playing.step()
             hidden += sum([await playing.check_reads(guild_id) for guild_id in GUILDS])
             names |= {t for told in playing.told.values() for _, t, _ in told}
-    assert hidden > 10, "the worlds hide too little to prove anything"
-    assert len({name for name in names if name.startswith("THREAD_")}) >= (6 if worlds == 1 else 4)
+    assert hidden > 10, "the guilds hide too little to prove anything"
+    assert len({name for name in names if name.startswith("THREAD_")}) >= (
+        6 if runtimes == 1 else 4
+    )

@@ -42,7 +42,7 @@ class VoiceEnv:
     def __init__(self, gateway_env: GatewayEnv) -> None:
         self.gateway_env = gateway_env
         self.away: set[int] = set()
-        self.door = VoiceGateway(
+        self.voice_gateway = VoiceGateway(
             gateway_env.runtimes[-1], self._open, is_afk=self.away.__contains__
         )
 
@@ -63,17 +63,17 @@ class VoiceEnv:
 
     async def enter(self, wish: VoiceIdentify) -> tuple[Participant, FakeSocket]:
         """Identify, and return the voice connection with its socket."""
-        seat = await self.door.join(wish)
-        assert seat is not None
+        participant = await self.voice_gateway.join(wish)
+        assert participant is not None
         line = FakeSocket()
-        seat.connection = line
-        return seat, line
+        participant.connection = line
+        return participant, line
 
     async def wait(self, seconds: float) -> None:
         """Let time pass, and run the cleanup each second."""
         for _ in range(int(seconds)):
             self.gateway_env.clock.seconds += 1.0
-            self.door.sweep()
+            self.voice_gateway.sweep()
         await self.gateway_env.settle()
 
     @property
@@ -96,7 +96,7 @@ async def voice_env(gateway_env: GatewayEnv) -> AsyncIterator[VoiceEnv]:
     )
     made = VoiceEnv(gateway_env)
     yield made
-    await made.door.close()
+    await made.voice_gateway.close()
 
 
 async def test_users_who_do_not_connect_leave_the_channel(voice_env: VoiceEnv) -> None:
@@ -107,14 +107,14 @@ async def test_users_who_do_not_connect_leave_the_channel(voice_env: VoiceEnv) -
     await voice_env.wait(2)
     assert voice_env.places == {}
     # A token is valid for a minute.
-    assert await voice_env.door.join(wish) is None
+    assert await voice_env.voice_gateway.join(wish) is None
 
 
 async def test_a_voice_token_expires(voice_env: VoiceEnv) -> None:
     bob = await voice_env.gateway_env.connect(f"token{BOB}")
     wish = await voice_env.join(bob)
     voice_env.gateway_env.clock.seconds += 60
-    assert await voice_env.door.join(wish) is None
+    assert await voice_env.voice_gateway.join(wish) is None
 
 
 async def test_users_who_do_not_reconnect_leave_the_channel(voice_env: VoiceEnv) -> None:
@@ -122,34 +122,34 @@ async def test_users_who_do_not_reconnect_leave_the_channel(voice_env: VoiceEnv)
         await voice_env.gateway_env.connect(f"token{BOB}"),
         await voice_env.gateway_env.connect(f"token{ANN}"),
     )
-    seat, line = await voice_env.enter(await voice_env.join(bob))
+    participant, line = await voice_env.enter(await voice_env.join(bob))
     other, there = await voice_env.enter(await voice_env.join(ann))
     await voice_env.wait(100)
     assert voice_env.places == {BOB: TALK, ANN: TALK}
-    voice_env.door.detach(seat, line)
+    voice_env.voice_gateway.detach(participant, line)
     await voice_env.wait(14)
-    gone = VoiceResume(GUILD_ID, seat.session_id, seat.token, seat.replay.last)
-    assert voice_env.door.resume(gone) is seat
+    gone = VoiceResume(GUILD_ID, participant.session_id, participant.token, participant.replay.last)
+    assert voice_env.voice_gateway.resume(gone) is participant
     assert voice_env.places == {BOB: TALK, ANN: TALK}
     await voice_env.wait(3)
     assert voice_env.places == {ANN: TALK}
-    assert voice_env.door.resume(gone) is None
-    assert isinstance(seat.peer, Peer)
-    assert seat.peer.closed
+    assert voice_env.voice_gateway.resume(gone) is None
+    assert isinstance(participant.peer, Peer)
+    assert participant.peer.closed
     assert there.code is None
     assert b'"op":13' in there.said[-1]
-    assert voice_env.door.participants == {other.session_id: other}
+    assert voice_env.voice_gateway.participants == {other.session_id: other}
 
 
 async def test_idle_users_move_to_the_afk_channel(voice_env: VoiceEnv) -> None:
     body = {"afk_channel_id": str(AWAY), "afk_timeout": 60}
     await voice_env.gateway_env.call("update_guild", ANN, body, guild_id=GUILD_ID)
     bob = await voice_env.gateway_env.connect(f"token{BOB}")
-    seat, line = await voice_env.enter(await voice_env.join(bob))
+    participant, line = await voice_env.enter(await voice_env.join(bob))
     await voice_env.wait(200)
     assert voice_env.places == {BOB: TALK}
     voice_env.away.add(BOB)
-    voice_env.door.set_speaking(seat, 1)
+    voice_env.voice_gateway.set_speaking(participant, 1)
     await voice_env.wait(50)
     assert voice_env.places == {BOB: TALK}
     await voice_env.wait(20)
@@ -158,7 +158,7 @@ async def test_idle_users_move_to_the_afk_channel(voice_env: VoiceEnv) -> None:
     assert (line.code, line.late) == (4014, True)
     told = dict(bob.take())
     token = told["VOICE_SERVER_UPDATE"]["token"]
-    again, _ = await voice_env.enter(VoiceIdentify(GUILD_ID, BOB, seat.session_id, token))
+    again, _ = await voice_env.enter(VoiceIdentify(GUILD_ID, BOB, participant.session_id, token))
     assert again.permissions.audio_in is False
 
 
@@ -167,8 +167,8 @@ async def test_permission_changes_apply_before_they_are_announced(
     voice_env: VoiceEnv, how: str
 ) -> None:
     bob = await voice_env.gateway_env.connect(f"token{BOB}")
-    seat, line = await voice_env.enter(await voice_env.join(bob))
-    peer = seat.peer
+    participant, line = await voice_env.enter(await voice_env.join(bob))
+    peer = participant.peer
     assert isinstance(peer, Peer)
     assert tuple(peer.permissions) == (True, True, True, False, True)
     told: list[tuple[bool, ...]] = []
@@ -211,16 +211,16 @@ async def test_muting_a_member_ends_their_speaking_state(voice_env: VoiceEnv) ->
         await voice_env.gateway_env.connect(f"token{BOB}"),
         await voice_env.gateway_env.connect(f"token{ANN}"),
     )
-    seat, _ = await voice_env.enter(await voice_env.join(bob))
+    participant, _ = await voice_env.enter(await voice_env.join(bob))
     _, line = await voice_env.enter(await voice_env.join(ann))
-    voice_env.door.set_speaking(seat, 1)
+    voice_env.voice_gateway.set_speaking(participant, 1)
     assert b'"speaking":1' in line.said[-1]
     await voice_env.gateway_env.call(
         "update_guild_member", ANN, {"mute": True}, guild_id=GUILD_ID, user_id=BOB
     )
     assert b'"speaking":0' in line.said[-1]
     said = len(line.said)
-    voice_env.door.set_speaking(seat, 1)
+    voice_env.voice_gateway.set_speaking(participant, 1)
     assert len(line.said) == said
 
 
@@ -229,14 +229,14 @@ async def test_priority_speaking_needs_a_permission(voice_env: VoiceEnv) -> None
         await voice_env.gateway_env.connect(f"token{BOB}"),
         await voice_env.gateway_env.connect(f"token{ANN}"),
     )
-    seat, _ = await voice_env.enter(await voice_env.join(bob))
+    participant, _ = await voice_env.enter(await voice_env.join(bob))
     _, line = await voice_env.enter(await voice_env.join(ann))
-    voice_env.door.set_speaking(seat, 1 | PRIORITY)
+    voice_env.voice_gateway.set_speaking(participant, 1 | PRIORITY)
     assert b'"speaking":1' in line.said[-1]
     allow = {"type": 1, "allow": str(P.PRIORITY_SPEAKER)}
     at = {"channel_id": TALK, "overwrite_id": BOB}
     await voice_env.gateway_env.call("set_channel_permission_overwrite", ANN, allow, **at)
-    voice_env.door.set_speaking(seat, 1 | PRIORITY)
+    voice_env.voice_gateway.set_speaking(participant, 1 | PRIORITY)
     assert b'"speaking":5' in line.said[-1]
 
 
@@ -248,13 +248,13 @@ async def test_voice_works_if_another_process_owns_the_guild(gateway_env: Gatewa
     )
     ann = await two.connect(f"token{ANN}", gateway=1)
     voice_env = VoiceEnv(two)
-    seat, line = await voice_env.enter(await voice_env.join(ann))
+    participant, line = await voice_env.enter(await voice_env.join(ann))
     assert voice_env.places == {ANN: TALK}
     await two.call("update_guild_member", ANN, {"mute": True}, guild_id=GUILD_ID, user_id=ANN)
     await two.settle()
-    assert seat.permissions.audio_in is False
+    assert participant.permissions.audio_in is False
     await two.call("delete_channel", ANN, channel_id=TALK)
     await two.settle()
     assert (voice_env.places, line.code) == ({}, 4014)
-    await voice_env.door.close()
+    await voice_env.voice_gateway.close()
     await two.close()

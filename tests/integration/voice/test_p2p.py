@@ -36,7 +36,7 @@ class Phone:
         self.call = call
         self.user_id = user_id
         self.client: MemoryClient
-        self.seat: Participant
+        self.participant: Participant
         self.line = FakeSocket()
 
     def take(self) -> list[dict[str, Any]]:
@@ -55,12 +55,12 @@ class Phone:
 
     async def allow(self, on: bool = True) -> None:
         """Turn the setting for direct calls on or off."""
-        self.call.door.p2p.handle_signal(self.seat, AllowSignal(on))
+        self.call.voice_gateway.p2p.handle_signal(self.participant, AllowSignal(on))
         await self.call.gateway_env.settle()
 
     def say(self, word: DescriptionSignal | CandidatesSignal | FlowsSignal) -> None:
         """Send a message to the other browser."""
-        self.call.door.p2p.handle_signal(self.seat, word)
+        self.call.voice_gateway.p2p.handle_signal(self.participant, word)
 
 
 class Call:
@@ -68,7 +68,7 @@ class Call:
 
     def __init__(self, gateway_env: GatewayEnv, p2p: bool) -> None:
         self.gateway_env = gateway_env
-        self.door = VoiceGateway(gateway_env.runtimes[-1], self._open, p2p=p2p, stun=STUN)
+        self.voice_gateway = VoiceGateway(gateway_env.runtimes[-1], self._open, p2p=p2p, stun=STUN)
 
     @staticmethod
     async def _open(listener: MediaListener) -> MediaBackend:
@@ -81,13 +81,13 @@ class Call:
         told = dict(phone.client.take())
         state, server = told["VOICE_STATE_UPDATE"], told["VOICE_SERVER_UPDATE"]
         home = guild or int(channel)
-        seat = await self.door.join(
+        participant = await self.voice_gateway.join(
             VoiceIdentify(home, user_id, state["session_id"], server["token"], video=True)
         )
-        assert seat is not None
-        phone.seat = seat
-        seat.connection, seat.is_browser = phone.line, True
-        self.door.introduce(seat)
+        assert participant is not None
+        phone.participant = participant
+        participant.connection, participant.is_browser = phone.line, True
+        self.voice_gateway.introduce(participant)
         return phone
 
     async def ring(self, user_id: int, channel: str | None, guild: int | None = None) -> Phone:
@@ -112,7 +112,7 @@ async def call(gateway_env: GatewayEnv) -> AsyncIterator[Call]:
     """Return a call on a server that allows direct media."""
     made = Call(gateway_env, p2p=True)
     yield made
-    await made.door.close()
+    await made.voice_gateway.close()
 
 
 async def two(call: Call) -> tuple[Phone, Phone]:
@@ -172,7 +172,7 @@ async def test_no_direct_call_starts_unless_everyone_allows_it(
         bob.say(description(1))
         assert ann.take() == bob.take() == []
     finally:
-        await call.door.close()
+        await call.voice_gateway.close()
 
 
 async def test_calls_in_guilds_are_never_direct(call: Call) -> None:
@@ -188,7 +188,7 @@ async def test_bots_get_no_direct_calls(call: Call) -> None:
     """Only clients that connected with a browser's offer count as browsers."""
     dm = await call.dm(BOB)
     ann, bob = await call.join(ANN, dm), await call.join(BOB, dm)
-    bob.seat.is_browser = False
+    bob.participant.is_browser = False
     await ann.allow()
     await bob.allow()
     assert ann.take() == bob.take() == []
@@ -207,14 +207,17 @@ async def test_revoking_the_permission_ends_a_direct_call_at_once(call: Call, ho
     elif how == "leaves":
         bob.client.say((4, {"guild_id": None, "channel_id": None}))
     elif how == "socket":
-        call.door.detach(bob.seat, bob.line)
+        call.voice_gateway.detach(bob.participant, bob.line)
     elif how == "resumed":
         again = VoiceResume(
-            bob.seat.aggregate_id, bob.seat.session_id, bob.seat.token, bob.seat.replay.last
+            bob.participant.aggregate_id,
+            bob.participant.session_id,
+            bob.participant.token,
+            bob.participant.replay.last,
         )
-        assert call.door.resume(again) is bob.seat
+        assert call.voice_gateway.resume(again) is bob.participant
     elif how == "goodbye":
-        call.door.hang_up(bob.seat)
+        call.voice_gateway.hang_up(bob.participant)
     elif how == "block":
         await call.gateway_env.call("create_relationship", ANN, {"type": 2}, user_id=BOB)
     elif how == "blocked":
@@ -244,8 +247,8 @@ async def test_a_direct_call_can_start_again(call: Call) -> None:
     assert told[1]["id"] > first["id"]
     assert bob.types() == ["end", "begin"]
     # After reconnecting, the browser must allow direct calls again.
-    call.door.detach(bob.seat, bob.line)
-    bob.seat.connection = bob.line
+    call.voice_gateway.detach(bob.participant, bob.line)
+    bob.participant.connection = bob.line
     await ann.allow()
     assert ann.types() == ["end"]
     await bob.allow()
@@ -290,7 +293,7 @@ async def test_blocking_the_other_user_prevents_a_direct_call(call: Call) -> Non
     dm = await call.dm(BOB)
     ann, bob = await call.join(ANN, dm), await call.join(BOB, dm)
     await ann.allow()
-    call.door.p2p.handle_signal(bob.seat, AllowSignal(True))
+    call.voice_gateway.p2p.handle_signal(bob.participant, AllowSignal(True))
     await call.gateway_env.call("create_relationship", ANN, {"type": 2}, user_id=BOB)
     await call.gateway_env.settle()
     assert [each["type"] for each in ann.take()] in ([], ["begin", "end"])

@@ -23,9 +23,9 @@ class Rooms:
 
     def __init__(self, voice_env: VoiceEnv) -> None:
         self.voice_env, self.runtime = voice_env, voice_env.gateway_env.runtime
-        voice_env.door.node = HERE.id
+        voice_env.voice_gateway.node = HERE.id
         self.placing = RoomPlacer(self.runtime, "owner")
-        self.heartbeat = VoiceNodeHeartbeat(voice_env.door, HERE, lambda: asyncio.sleep(0))
+        self.heartbeat = VoiceNodeHeartbeat(voice_env.voice_gateway, HERE, lambda: asyncio.sleep(0))
 
     async def run(self, seconds: float, beating: VoiceNode = HERE) -> None:
         """Let time pass for the leader, which hears one node."""
@@ -44,16 +44,16 @@ async def test_rooms_are_silent_while_their_node_hears_no_leader(
     voice_env: VoiceEnv, rooms: Rooms
 ) -> None:
     await rooms.heartbeat.send()
-    seat, line = await voice_env.enter(
+    participant, line = await voice_env.enter(
         await voice_env.join(await voice_env.gateway_env.connect(f"token{BOB}"))
     )
-    assert isinstance(seat.peer, Peer)
+    assert isinstance(participant.peer, Peer)
     for seconds, allowed in ((LEADER_TIMEOUT_S - 1, True), (2, False)):
         voice_env.gateway_env.clock.seconds += seconds
         rooms.heartbeat.check()
-        assert any(seat.peer.permissions) is allowed
+        assert any(participant.peer.permissions) is allowed
     await rooms.heartbeat.send()
-    assert seat.peer.permissions.audio_in
+    assert participant.peer.permissions.audio_in
     assert line.code is None
 
 
@@ -67,13 +67,18 @@ async def test_the_token_comes_once_a_node_carries_voice(voice_env: VoiceEnv, ro
 
 async def test_a_node_cannot_end_a_stay_that_has_moved(voice_env: VoiceEnv, rooms: Rooms) -> None:
     await rooms.run(TICK_INTERVAL_S)
-    seat, line = await voice_env.enter(
+    participant, line = await voice_env.enter(
         await voice_env.join(await voice_env.gateway_env.connect(f"token{BOB}"))
     )
     await rooms.run(2, replace(HERE, id="there", name="there"))
     assert line.code == 4014
     for node, places in (("here", {BOB: TALK}), ("there", {})):
-        at = {"home_id": GUILD_ID, "user_id": BOB, "session_id": seat.session_id, "node": node}
+        at = {
+            "home_id": GUILD_ID,
+            "user_id": BOB,
+            "session_id": participant.session_id,
+            "node": node,
+        }
         await call_as_system(rooms.runtime, "leave_voice", **at)
         await voice_env.wait(61)
         assert voice_env.places == places
