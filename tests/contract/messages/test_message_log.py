@@ -413,7 +413,7 @@ async def test_trimming_the_journal_keeps_its_last_row(rig: Rig):
 async def test_a_trimmed_cluster_can_still_fill_a_new_copy(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ):
-    for module in ("forms", "opening"):
+    for module in ("schema", "keyspace"):
         monkeypatch.setattr(f"hearth.store.cassandra.{module}.PART_BITS", 3)
     rig = Rig(*place("cassandra", tmp_path))
     for id in range(1, 50):
