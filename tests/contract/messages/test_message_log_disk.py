@@ -168,7 +168,7 @@ def test_the_error_names_the_setting_if_the_log_cannot_be_mapped(tmp_path: Path)
     )
     done = subprocess.run([sys.executable, "-c", script], capture_output=True, text=True)
     last = done.stderr.splitlines()[-1]
-    assert "Unusable: The message log cannot be opened" in last
+    assert "StorageOpenError: The message log cannot be opened" in last
     assert "map_size_bytes = 1099511627776" in last
     assert "ulimit -v" in last
 
