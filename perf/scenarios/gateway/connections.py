@@ -43,7 +43,7 @@ def pss_bytes(pid: int) -> int:
 @scenario(*KEYS)
 def connections_100k(scale: Scale) -> list[Result]:
     people = scale.of(USERS, 600)
-    made = seed.create_guild(harness.BUILD / "world" / "crowd", people)
+    made = seed.create_guild(harness.BUILD / "guild" / "crowd", people)
     rounds = [_round(made, people) for _ in range(scale.rounds)]
     took_s, login_ms, memory_mb, message_s = map(list, zip(*rounds, strict=True))
     median, spread = harness.median, harness.format_spread

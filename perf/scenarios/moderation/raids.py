@@ -74,7 +74,7 @@ def _clear(server: Server, made: seed.SeededGuild, members: int) -> None:
 @scenario("raid", "raid.posting")
 def raid(scale: Scale) -> list[Result]:
     n, seconds = scale.of(1000, 200), scale.of(60, 2)
-    made = seed.create_guild(harness.BUILD / "world" / "data", n, age_s=MONTH_S)
+    made = seed.create_guild(harness.BUILD / "guild" / "data", n, age_s=MONTH_S)
     tokens = asyncio.run(_accounts(made, round(seconds * JOINS_PER_S)))
     p99: dict[str, Values] = {"quiet": [], "raid": []}
     delays_s: Values = []

@@ -45,15 +45,15 @@ SLICES = 4
 def notify(scale: Scale) -> list[Result]:
     people = scale.of(USERS, 50)
     guilds = {
-        "without": seed.create_guild(harness.BUILD / "world" / "plain", people),
-        "with": seed.create_guild(harness.BUILD / "world" / "data", people),
+        "without": seed.create_guild(harness.BUILD / "guild" / "plain", people),
+        "with": seed.create_guild(harness.BUILD / "guild" / "data", people),
     }
     with _start_sink(10) as sink:
         port = int(sink.line(10))
         progress(f"  registering {people} devices")
         asyncio.run(_register(guilds["with"], port))
         posts, out = _alternate(scale, guilds, port, sink)
-    few = seed.create_guild(harness.BUILD / "world" / "few", scale.of(200, 20))
+    few = seed.create_guild(harness.BUILD / "guild" / "few", scale.of(200, 20))
     with _start_sink(1) as sink:
         port = int(sink.line(10))
         asyncio.run(_register(few, port, mentions_only=True))

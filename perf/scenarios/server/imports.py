@@ -174,7 +174,7 @@ def importtime(scale: Scale) -> list[Result]:
     """Import without a stop, while users post."""
     over, kinds = threading.Event(), cycle(SEEDS)
     sizes_mb: Values = []
-    with _start_server("world") as (made, server, load):
+    with _start_server("guild") as (made, server, load):
         _post(made, load, "even", WARMUP_S)
         threading.Thread(target=_watch_memory, args=(server, sizes_mb, over), daemon=True).start()
         try:
@@ -198,7 +198,7 @@ def imports(scale: Scale) -> list[Result]:
     turn_s, kinds = scale.of(10, 2), cycle(SEEDS)
     p99: dict[str, Values] = defaultdict(list)
     with (
-        _start_server("world") as (made, server, load),
+        _start_server("guild") as (made, server, load),
         _start_server("twin") as (twin, _, twin_load),
     ):
 

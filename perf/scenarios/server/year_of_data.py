@@ -37,14 +37,14 @@ POSTS_PER_S = 200
 def copy_dataset(scale: Scale) -> tuple[YearDataset, Path]:
     """Return the year of data, and a copy to start a server on."""
     made = year_dataset.load_or_create(scale.quick)
-    data = harness.BUILD / "world" / "data"
+    data = harness.BUILD / "guild" / "data"
     seed.prepare_directory(data, made.data)
     return made, data
 
 
 def write_requests(name: str, method: str, asked: list[tuple[str, str]]) -> Path:
     """Write a file of requests for c/load.c, each with a path and a token."""
-    place = harness.BUILD / "world" / name
+    place = harness.BUILD / "guild" / name
     place.write_text("".join(f"{method} {seed.API}{path} {token}\n" for path, token in asked))
     return place
 
