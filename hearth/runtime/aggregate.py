@@ -1,4 +1,4 @@
-"""Aggregates: everything that changes for one guild, private channel or user."""
+"""Aggregates: the mutable state of one guild, DM or user."""
 
 from collections.abc import Sequence
 from typing import Any, Protocol
@@ -21,7 +21,10 @@ from hearth.runtime.call_state import CallState
 from hearth.runtime.state.automod import AutomodState
 
 UNCONFIRMED = -2
-"""The number of a copy that was not compared with the present owner yet. No commit follows it."""
+"""The version of a replica that is not yet verified against the current leader.
+
+No commit can follow it.
+"""
 
 
 class AggregateHost(Protocol):
@@ -29,7 +32,7 @@ class AggregateHost(Protocol):
 
     @property
     def clock(self) -> Clock:
-        """The clock of the process."""
+        """The process's clock."""
         ...
 
     @property
@@ -38,18 +41,18 @@ class AggregateHost(Protocol):
         ...
 
     def user(self, user_id: int) -> User:
-        """Return a user that was loaded before; an unknown one is shown as deleted."""
+        """Return a cached user, or a deleted-user placeholder."""
         ...
 
     def sign_attachments(
         self, channel_id: int, attachments: Sequence[Attachment]
     ) -> tuple[AttachmentObject, ...]:
-        """Return attachments with signed addresses that are valid for a day."""
+        """Return attachments with signed URLs that are valid for a day."""
         ...
 
 
 class _MemberJson(Struct, frozen=True, gc=False):
-    """The JSON of a member, with the objects that it was made from."""
+    """A member's cached JSON, with the objects it was rendered from."""
 
     member: Member
     user: User
@@ -57,7 +60,7 @@ class _MemberJson(Struct, frozen=True, gc=False):
 
 
 class RenderedGuild(Struct, gc=False):
-    """Rendered parts of a guild, with the objects that they were made from."""
+    """Cached parts of a guild payload, with the objects they were rendered from."""
 
     sources: tuple[object, ...]
     newest: list[tuple[int | None, int | None]]
@@ -68,11 +71,10 @@ class RenderedGuild(Struct, gc=False):
 
 
 class Aggregate:
-    """Everything that changes for one key: the ID of a guild, a private channel or a user.
+    """The mutable state of one guild, DM or user.
 
-    The owner process changes the aggregate under its lock. Other processes have a copy with the
-    snapshot and its number. The aggregate of an idle user must stay small: there is one for each
-    session.
+    The leader modifies an aggregate under its lock. Other processes hold a replica with the
+    snapshot and its version. Keep idle user aggregates small: there is one per session.
     """
 
     __slots__ = (
@@ -96,17 +98,17 @@ class Aggregate:
         self._runtime = runtime
         self.id = aggregate_id
         self.version = 0
-        """Number of the last commit."""
+        """The sequence number of the last commit."""
         self.snapshot: Snapshot | None = None
         self.visibility: VisibilityIndex | None = None
         self.presences: tuple[ClientPresence, ...] = ()
-        """The presence of each session, in the aggregate of a user."""
+        """Presences by session. User aggregates only."""
         self.went_offline = False
-        """Whether this owner has ever shown the user as offline."""
+        """Whether this leader has ever shown the user as offline."""
         self.used_at = runtime.clock.now()
         """Time of the last use, in monotonic seconds."""
         self.joins: JoinMeter | None = None
-        """The recent joins of a guild, in its owner process."""
+        """A guild's recent joins. Leader only."""
         self._member_json: dict[int, _MemberJson] | None = None
         self._render_cache: dict[tuple[int, ...], RenderedGuild] | None = None
         self._call_state: CallState | None = None
@@ -115,47 +117,45 @@ class Aggregate:
 
     @property
     def call_state(self) -> CallState:
-        """The lock and the counters of calls; created at the first use."""
+        """The lock and rate limit counters, created lazily."""
         if self._call_state is None:
             self._call_state = CallState()
         return self._call_state
 
     @property
     def automod(self) -> AutomodState:
-        """The compiled rules and recent messages of a guild; created at the first use."""
+        """A guild's compiled rules and recent messages, created lazily."""
         if self._automod is None:
             self._automod = AutomodState()
         return self._automod
 
     @property
     def tickets(self) -> dict[int, VoiceTicket]:
-        """The voice tickets by user; created at the first use."""
+        """Voice tickets by user, created lazily."""
         if self._tickets is None:
             self._tickets = {}
         return self._tickets
 
     @property
     def render_cache(self) -> dict[tuple[int, ...], RenderedGuild]:
-        """Rendered parts by visible channels, until the next `prune`; created at the first use."""
+        """Rendered parts by visible channels, created lazily and kept until `prune`."""
         if self._render_cache is None:
             self._render_cache = {}
         return self._render_cache
 
     def mark_cache_stale(self) -> None:
-        """Compare `render_cache` parts before their next use, because a commit may have changed
-        them.
-        """
+        """Make `render_cache` revalidate its entries, which a commit may have outdated."""
         if self._render_cache is not None:
             for each in self._render_cache.values():
                 each.is_fresh = False
 
     def release_if_idle(self) -> None:
-        """Free `call_state` after the last call, if nothing is counted."""
+        """Free `call_state` after the last call, unless a rate limit is active."""
         if self._call_state is not None and self._call_state.is_idle:
             self._call_state = None
 
     def prune(self, now: float) -> bool:
-        """Free what is not needed any more; return whether no call is running or counted."""
+        """Free unused state; return whether no call or rate limit is active."""
         self._render_cache = None
         if self._call_state is not None and self._call_state.prune(now):
             self._call_state = None
@@ -168,7 +168,7 @@ class Aggregate:
             self.visibility = build_visibility(snapshot)
 
     def unchanged_presences(self, saved: Sequence[object]) -> set[int]:
-        """Return the users of those presences in `saved` that the snapshot has already."""
+        """Return the users whose presence in `saved` is already in the snapshot."""
         known = {} if self.snapshot is None else self.snapshot.presences
         return {
             each.user_id
@@ -177,7 +177,7 @@ class Aggregate:
         }
 
     def member_json(self, member: Member) -> Raw:
-        """Return a member as JSON for lists of all members, rendered once and kept."""
+        """Return a member's cached JSON for full member lists."""
         if self._member_json is None:
             self._member_json = {}
         user = self.user(member.user_id)
@@ -188,10 +188,10 @@ class Aggregate:
         self._member_json[member.user_id] = _MemberJson(member, user, rendered)
         return rendered
 
-    # The context that events are rendered in (`core.events.base.Context`)
+    # Event rendering context (see `core.events.base`)
 
     def user(self, user_id: int) -> User:
-        """Return a user that was loaded before; an unknown one is shown as deleted."""
+        """Return a cached user, or a deleted-user placeholder."""
         return self._runtime.user(user_id)
 
     def last_id(self, channel_id: int) -> int | None:
@@ -207,7 +207,7 @@ class Aggregate:
     def sign_attachments(
         self, channel_id: int, attachments: Sequence[Attachment]
     ) -> tuple[AttachmentObject, ...]:
-        """Return attachments with signed addresses that are valid for a day."""
+        """Return attachments with signed URLs that are valid for a day."""
         return self._runtime.sign_attachments(channel_id, attachments)
 
     def pinned(self, channel_id: int, message_id: int) -> bool:

@@ -1,4 +1,4 @@
-"""The bus of a single process: a call."""
+"""The in-process commit bus."""
 
 from collections.abc import Callable
 
@@ -6,7 +6,7 @@ from hearth.core.commits import Commit
 
 
 class MemoryBus:
-    """Hands each commit to every subscriber at once, in the publisher's own step."""
+    """Delivers each commit to every subscriber synchronously."""
 
     def __init__(self) -> None:
         self._subscribers: list[Callable[[Commit], None]] = []
@@ -16,6 +16,6 @@ class MemoryBus:
         self._subscribers.append(receive)
 
     def publish(self, commit: Commit) -> None:
-        """Hand `commit` to everybody."""
+        """Deliver `commit` to all subscribers."""
         for receive in self._subscribers:
             receive(commit)

@@ -1,4 +1,4 @@
-"""Data that an aggregate needs only while calls arrive."""
+"""State that an aggregate needs only while it is handling calls."""
 
 import asyncio
 
@@ -6,17 +6,14 @@ from hearth.core.rate_limits import RateLimitBucket
 
 
 class CallState:
-    """The lock of an aggregate (`lock`), its short rate limits and running nonces."""
+    """An aggregate's lock, short-window rate limits and in-flight nonces."""
 
     __slots__ = ("buckets", "calls", "inflight", "lock")
 
     def __init__(self) -> None:
         self.lock = asyncio.Lock()
         self.calls = 0
-        """Number of calls that hold the lock or wait for it.
-
-        Between two holders, the lock is free.
-        """
+        """How many calls hold or await the lock, which is briefly free between holders."""
         self.buckets: dict[tuple[str, int | str, int], RateLimitBucket] = {}
         self.inflight: dict[bytes, asyncio.Future[None]] = {}
 
@@ -29,5 +26,5 @@ class CallState:
 
     @property
     def is_idle(self) -> bool:
-        """Whether no call is running or counted."""
+        """Whether no call or rate limit is active."""
         return not (self.calls or self.buckets or self.inflight)

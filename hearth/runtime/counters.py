@@ -1,6 +1,6 @@
-"""The counters that last for minutes or hours, and the job that keeps them on a shelf.
+"""Long-window counters, and the job that persists them in a shared cache.
 
-Calls read and change memory only. The job saves changes afterwards, so no call waits for it.
+Calls only touch memory. The job saves changes in the background.
 """
 
 import asyncio
@@ -22,27 +22,27 @@ logger = logging.getLogger(__name__)
 CACHE_GROUP = "counters"
 
 SAVE_INTERVAL_S = 0.5
-"""Seconds between two saves. A crash loses the counts of this time."""
+"""Seconds between saves. A crash loses the counts since the last one."""
 
 FINAL_SAVE_TIMEOUT_S = 1.0
-"""Seconds for the last save when the server stops."""
+"""Timeout for the final save on shutdown."""
 
 BATCH_SIZE = 100
-"""Maximum counts that one step of the event loop saves."""
+"""How many counters are saved per event loop iteration."""
 
 
 class PersistentCounters:
-    """All lasting counters of a server."""
+    """All of a server's persistent counters."""
 
     def __init__(self) -> None:
         self.failures = LoginThrottle()
-        """Failed log-ins, and new accounts of each address."""
+        """Failed logins, and registrations per address."""
         self.uploads = Quota()
-        """Bytes of files that each user has sent."""
+        """Uploaded bytes per user."""
         self.letters = Quota()
-        """Emails to each person and to each address."""
+        """Emails to each user and to each address."""
         self.previews = Quota()
-        """Pages that were read for each author and from each host."""
+        """Fetched pages per author and per host."""
         self.slow_mode = Quota()
         """Messages by channel and author."""
         self.calls = Quota()
@@ -74,7 +74,7 @@ class CounterSaver:
             table.changed = set(table.rows)
 
     async def run(self) -> None:
-        """Save until cancelled, and once more then."""
+        """Save until canceled, and once more then."""
         try:
             while True:
                 await self.save()
@@ -85,7 +85,7 @@ class CounterSaver:
                     await self.save()
 
     async def save(self) -> None:
-        """Bring the shelf up to date. If it is away, a later call does."""
+        """Sync the shared cache. If it is unavailable, a later call catches up."""
         try:
             await self._cache.put(CACHE_GROUP, ())
             if not self._is_loaded:
@@ -106,11 +106,11 @@ class CounterSaver:
         offset_s = self._clock.wall() - self._clock.now()
         async for page in self._cache.scan(CACHE_GROUP):
             for name, key, amount, ends, until, *_ in map(json.loads, page):
-                if name in self._tables:  # A later version can have more.
+                if name in self._tables:  # A newer version may have more counters.
                     found[name, _decode_key(key)] = CounterValue(
                         amount, ends - offset_s, until - offset_s
                     )
-        # In one step, so that a failure cannot add a count twice.
+        # Merge in one step, so a failure cannot add a count twice.
         now = self._clock.now()
         for (name, key), count in found.items():
             self._tables[name].merge(key, count, now)
@@ -119,7 +119,7 @@ class CounterSaver:
 
     async def _save(self, name: str, table: CounterTable) -> None:
         assert table.changed is not None
-        if self.last_error:  # The shelf may have lost everything.
+        if self.last_error:  # The shared cache may have lost everything.
             table.changed.update(table.rows)
         waiting = iter(list(table.changed))
         while keys := list(islice(waiting, BATCH_SIZE)):
@@ -131,7 +131,7 @@ class CounterSaver:
                 raise
 
     def _to_entry(self, table: str, key: CounterKey) -> CacheEntry:
-        """Return the stored form of a count, whose times are Unix seconds."""
+        """Convert a counter to its stored form, which uses Unix timestamps."""
         now, name = self._clock.now(), json.dumps([table, key]).encode()
         count = self._tables[table].get(key, now)
         if count is None:

@@ -1,8 +1,8 @@
-"""IDs from the future, which a clock that was ahead leaves behind.
+"""Handles future-dated IDs left behind by a clock that ran ahead.
 
-An ID contains its time, and each new ID must be greater than the last one. After the clock was
-ahead, new messages therefore keep the wrong time until the clock has caught up. Once the messages
-from the future are deleted, the next start lets new IDs follow the clock again.
+IDs contain a timestamp and must keep increasing, so new messages carry the wrong time until the
+clock catches up. Once the future-dated messages are deleted, IDs follow the clock again after a
+restart.
 """
 
 import logging
@@ -17,16 +17,16 @@ from hearth.runtime.runtime import Runtime
 logger = logging.getLogger(__name__)
 
 TOLERANCE_MS = 3_600_000
-"""IDs may be ahead of the clock by this time, for example after a clock was set back."""
+"""How far IDs may be ahead of the clock, for example after it was set back."""
 
 
 async def starting_id(metadata: MetadataStore, log: MessageLog, wall_ms: int) -> int:
-    """Return the ID above which a starting server makes new ones."""
+    """Return the lower bound for new IDs at startup."""
     greatest = max(await metadata.greatest_id(), log.max_id())
     limit = first_id(wall_ms + TOLERANCE_MS)
     if greatest <= limit or await _affected_channels(log, limit):
         return greatest
-    # No message is from the future any more. People who have read one must see new ones as unread.
+    # No future-dated messages remain. Users who read one must still see new messages as unread.
     now = first_id(wall_ms)
     await metadata.cap_read_states(now)
     logger.warning(
@@ -36,7 +36,7 @@ async def starting_id(metadata: MetadataStore, log: MessageLog, wall_ms: int) ->
 
 
 async def find_problems(runtime: Runtime) -> list[str]:
-    """Name the channels with messages from the future. Return nothing if all is well."""
+    """Describe the channels with future-dated messages, if any."""
     limit = first_id(runtime.wall_ms() + TOLERANCE_MS)
     last = runtime.ids.last
     if last <= limit:

@@ -1,4 +1,4 @@
-"""Finds the language in which a person reads emails and notifications."""
+"""Finds the language in which a user reads emails and notifications."""
 
 from collections.abc import Iterable
 
@@ -12,7 +12,7 @@ from hearth.runtime.scopes import Scope
 
 
 class _LocaleSetting(msgspec.Struct):
-    """The part of a person's settings that names the language."""
+    """The part of a user's settings that names the language."""
 
     locale: str = ""
 
@@ -21,13 +21,13 @@ _decode_locale = msgspec.json.Decoder(_LocaleSetting).decode
 
 
 async def load_locale(runtime: Runtime, user_id: int) -> str:
-    """Return the locale in a person's settings, such as "de"; "" if they have none."""
+    """Return the locale in a user's settings, such as "de"; "" if they have none."""
     data = await runtime.metadata.setting(user_id, JSON_SETTINGS)
     return "" if data is None else _decode_locale(data).locale
 
 
 def locale_in(settings: Iterable[UserSetting]) -> str:
-    """Return the locale in settings that are already read, or ""."""
+    """Return the locale from already loaded settings, or ""."""
     return next(
         (
             _decode_locale(setting.data).locale
@@ -39,13 +39,13 @@ def locale_in(settings: Iterable[UserSetting]) -> str:
 
 
 def accept_language(scope: Scope) -> str:
-    """Return the header Accept-Language of a call, or ""."""
+    """Return a call's Accept-Language header, or ""."""
     return str(scope.params.get("language", ""))
 
 
 async def texts_for(runtime: Runtime, user_id: int, fallback: str = "") -> Translations:
-    """Return the texts in a person's language.
+    """Return the translations for a user's language.
 
-    `fallback` is the Accept-Language header of a request. It decides for people without a locale.
+    `fallback` is an Accept-Language header, used if the user has no locale.
     """
     return get_translations(await load_locale(runtime, user_id) or fallback)

@@ -1,37 +1,37 @@
-"""Counts the calls of clients that run now, so that work without hurry can let them pass."""
+"""Tracks in-flight client calls, so background work can yield to them."""
 
 import asyncio
 from time import monotonic
 from typing import Final
 
 POLL_INTERVAL_S: Final = 0.001
-"""Time between two looks."""
+"""The poll interval."""
 
 MAX_WAIT_S: Final = 0.02
-"""Maximum time that other work waits. A server that always has calls must notify people too."""
+"""The longest that background work waits. A constantly busy server must still notify users."""
 
 MIN_SLICE_S, MAX_SLICE_S = 0.00025, 0.005
-"""Time for which other work keeps the event loop: between calls, and while calls never end."""
+"""Time slices for background work: between calls, and under constant load."""
 
 LOOP_STEPS_PER_REQUEST: Final = 2
-"""Turns of the event loop that a request needs before it counts as a call."""
+"""Event loop iterations before an incoming request registers as a call."""
 
 BUSY_CALLS_PER_S: Final = 3.0
-"""Calls from which on a server is in use. A page that watches an import makes fewer."""
+"""The server counts as busy from this many calls. A page that polls an import makes fewer."""
 
 RATE_WINDOW_S: Final = 1.0
-"""Time over which the calls are counted for that."""
+"""The window in which those calls are counted."""
 
 
 class LoadTracker:
-    """The calls that run. Use it as a context manager around each call."""
+    """Counts in-flight calls. Use it as a context manager around each call."""
 
     __slots__ = ("_counted_at", "_is_busy", "_slice_ends_at", "_started", "is_saturated", "running")
 
     def __init__(self) -> None:
         self.running = 0
         self.is_saturated = False
-        """Whether patient work has lately found no moment without calls."""
+        """Whether low-priority work has recently failed to find an idle moment."""
         self._started, self._counted_at, self._is_busy = 0, monotonic(), False
         self._slice_ends_at = 0.0
 
@@ -44,7 +44,7 @@ class LoadTracker:
 
     @property
     def is_busy(self) -> bool:
-        """Whether calls have lately been frequent."""
+        """Whether calls have been frequent recently."""
         now = monotonic()
         if (elapsed := now - self._counted_at) >= RATE_WINDOW_S:
             self._is_busy = self._started >= BUSY_CALLS_PER_S * elapsed
@@ -52,9 +52,9 @@ class LoadTracker:
         return self._is_busy
 
     async def wait_for_idle(self) -> None:
-        """Give the event loop a turn, and wait until no call runs, for at most `MAX_WAIT_S`.
+        """Yield to the event loop, then wait up to `MAX_WAIT_S` for all calls to finish.
 
-        Call this between two steps of work that nobody waits for.
+        Call this between steps of background work.
         """
         await asyncio.sleep(0)
         for _ in range(int(MAX_WAIT_S / POLL_INTERVAL_S)):
@@ -63,11 +63,10 @@ class LoadTracker:
             await asyncio.sleep(POLL_INTERVAL_S)
 
     async def yield_if_due(self, *, low_priority: bool = True) -> None:
-        """Stop for a moment if the time for other work is over. Call this between small pieces.
+        """Pause if the time slice is used up. Call this between small units of work.
 
-        On a server in use, the stop is a real sleep, because the log's writer needs the
-        interpreter. `low_priority` work also waits for the end of running calls. Work that a call
-        may be waiting for must not.
+        On a busy server this really sleeps, because the log writer needs the GIL. `low_priority`
+        also waits for in-flight calls, so don't set it for work that a call may depend on.
         """
         stopped = monotonic()
         if stopped < self._slice_ends_at:
@@ -86,6 +85,6 @@ class LoadTracker:
         if low_priority:
             self.is_saturated = self.running > 0
         resumed = monotonic()
-        # A full event loop returns late. Work longer then, or a backlog would only grow.
+        # A saturated loop resumes us late. Use a longer slice then, or the backlog would only grow.
         earned_s = min((resumed - stopped) / 4, MAX_SLICE_S) if self.running else 0.0
         self._slice_ends_at = resumed + max(earned_s, MIN_SLICE_S)

@@ -1,4 +1,4 @@
-"""Upkeep of the stores: deletes what nothing needs any more, and checks what is left."""
+"""Storage maintenance: garbage collection and integrity checks."""
 
 import asyncio
 from collections.abc import Awaitable, Iterable, Sequence
@@ -12,13 +12,13 @@ CONSUMERS = ("unread", "attachments", "notifications", "crossposts")
 """Consumers of the journal (`hearth.actions.messages.consumers`)."""
 
 BATCH_SIZE = 1000
-"""Channels that are looked up at once."""
+"""Batch size for channel lookups."""
 
 RETAINED_JOURNAL_ROWS = 100_000
-"""Number of journal rows that stay after all consumers have read them, for `check_stores`."""
+"""How many fully consumed journal rows are retained for `check_stores`."""
 
 PURGE_TASK = "purge-channels"
-"""The name of the tasks that delete the messages of channels."""
+"""The task name for channel purges."""
 
 
 def purge_channels(runtime: Runtime, channel_ids: Iterable[int]) -> None:
@@ -32,7 +32,7 @@ async def _purge_all(runtime: Runtime, channel_ids: list[int]) -> None:
 
 
 async def _purge(runtime: Runtime, channel_id: int) -> None:
-    """Delete the messages of a channel. While their storage is away, wait for it."""
+    """Purge a channel's messages, waiting out any storage outage."""
     while True:
         try:
             await runtime.log.purge(channel_id)
@@ -43,18 +43,18 @@ async def _purge(runtime: Runtime, channel_id: int) -> None:
 
 
 async def purge_orphans(runtime: Runtime) -> None:
-    """Delete the messages of channels that SQL does not have: what a crash left of a purge."""
+    """Finish purges that a crash interrupted: delete messages whose channel is not in SQL."""
     await _purge_all(runtime, await unknown_channels(runtime, await runtime.log.channels()))
 
 
 async def finish_purges(runtime: Runtime) -> None:
-    """Return once no deleted channel has messages or a purge, so that its ID can be used again."""
+    """Wait until all deleted channels are purged, so their IDs can be reused."""
     await runtime.tasks.wait(PURGE_TASK)
     await purge_orphans(runtime)
 
 
 async def unknown_channels(runtime: Runtime, channel_ids: Sequence[int]) -> list[int]:
-    """Return those of these channels that SQL does not have."""
+    """Return the channels that are missing from SQL."""
     found: list[int] = []
     for start in range(0, len(channel_ids), BATCH_SIZE):
         batch = channel_ids[start : start + BATCH_SIZE]
@@ -64,7 +64,7 @@ async def unknown_channels(runtime: Runtime, channel_ids: Sequence[int]) -> list
 
 
 async def redact(redaction: Awaitable[None]) -> None:
-    """Await a redaction of the directory. Like `Runtime.write`, raise a 503 if the disk is full."""
+    """Await a metadata redaction. Like `Runtime.write`, raise a 503 if the disk is full."""
     try:
         await redaction
     except StorageFullError as error:
@@ -72,15 +72,15 @@ async def redact(redaction: Awaitable[None]) -> None:
 
 
 async def trim_journal(runtime: Runtime) -> int:
-    """Delete rows of the journal that every consumer has read long ago; return their number."""
+    """Delete old journal rows that every consumer has read; return how many."""
     cursors = [await runtime.metadata.cursor(consumer) for consumer in CONSUMERS]
     return await runtime.log.trim(min(cursors) - RETAINED_JOURNAL_ROWS)
 
 
 async def check_stores(runtime: Runtime, *, files: bool = True) -> list[str]:
-    """Return a sentence for each fault in the stored data; none if all is well.
+    """Describe each problem found in the stored data.
 
-    Without `files`, people's files are not read.
+    Uploads are checked only if `files` is set.
     """
     parts = [runtime.metadata.check, partial(runtime.log.check, decode_record)]
     if files:
@@ -98,7 +98,7 @@ async def check_stores(runtime: Runtime, *, files: bool = True) -> list[str]:
 
 
 async def _check_files(runtime: Runtime) -> list[str]:
-    """Name the files that are gone or damaged."""
+    """Report missing and corrupt files."""
     await runtime.blobs.verify_all()
     lost: list[bytes] = []
     after = b""
@@ -113,7 +113,7 @@ async def _check_files(runtime: Runtime) -> list[str]:
 
 
 async def _check_consumers(runtime: Runtime) -> list[str]:
-    """Name the consumers whose place in the journal is gone."""
+    """Report consumers whose journal position no longer exists."""
     problems: list[str] = []
     for consumer in CONSUMERS:
         cursor = await runtime.metadata.cursor(consumer)

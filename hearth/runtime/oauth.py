@@ -1,4 +1,4 @@
-"""Bearer tokens of OAuth2. No process caches them, so a revocation holds everywhere at once."""
+"""OAuth2 bearer tokens. They are never cached, so revocation takes effect immediately."""
 
 import hashlib
 
@@ -10,12 +10,12 @@ from hearth.runtime.runtime import Runtime
 
 def hash_secret(secret: str) -> bytes:
     """Return the stored form of a code or token."""
-    # The HTTP door turns bytes that are not UTF-8 into lone surrogates.
+    # The HTTP parser decodes invalid UTF-8 as lone surrogates.
     return hashlib.sha256(secret.encode(errors="replace")).digest()
 
 
 async def is_active(runtime: Runtime, user_id: int) -> bool:
-    """Return whether an account is usable: not disabled, deleted, or a suspended person's bot."""
+    """Return whether an account is usable: not disabled, deleted, or a suspended user's bot."""
     if await runtime.sanctions.is_suspended(user_id):
         return False
     account = await runtime.metadata.account(user_id)
@@ -25,13 +25,13 @@ async def is_active(runtime: Runtime, user_id: int) -> bool:
 async def user_principal(
     runtime: Runtime, user_id: int, bearer: BearerGrant | None = None
 ) -> Principal:
-    """Return a person as the caller of something that they have authorized."""
+    """Return a caller for something that a user has authorized."""
     mfa = await runtime.metadata.second_factor(user_id) is not None
     return Principal(kind="user", user_id=user_id, mfa=mfa, bearer=bearer)
 
 
 async def authenticate_bearer(runtime: Runtime, access_token: str) -> Principal | None:
-    """Return the person for whom an application calls with this token; None if it is invalid."""
+    """Return the user for whom an application calls with this token; None if it is invalid."""
     token = await runtime.metadata.get_access_token(hash_secret(access_token))
     if token is None or token.expires_at_ms <= runtime.wall_ms():
         return None
@@ -47,7 +47,7 @@ async def authenticate_bearer(runtime: Runtime, access_token: str) -> Principal 
 
 
 async def require_grantor(runtime: Runtime, bot_id: int, access_token: str, scope: str) -> int:
-    """Return the person who gave a bot's application this token with `scope`, or refuse."""
+    """Return the user who gave a bot's application this token with `scope`, or reject."""
     caller = await authenticate_bearer(runtime, access_token)
     if caller is None or caller.bearer is None:
         raise ApiError(INVALID_OAUTH2_TOKEN)

@@ -7,7 +7,7 @@ from hearth.runtime.aggregate import Aggregate
 from hearth.runtime.runtime import Runtime
 
 PERSISTENT_WINDOW_S = 300.0
-"""Windows of at least this many seconds are lasting counters, which can survive a restart."""
+"""Windows at least this long use persistent counters, which can survive a restart."""
 
 
 def count_call(
@@ -18,11 +18,10 @@ def count_call(
     caller: Principal,
     major: int | str,
 ) -> RateLimitStatus | None:
-    """Count a call and return what is left; raise a 429 with the same `RateLimitStatus` if nothing
-    is.
+    """Count a call and return its `RateLimitStatus`; raise a 429 if the limit is exhausted.
 
-    `major` is the channel or aggregate that the limit belongs to. Unknown callers are counted by
-    their address, which is their `major`. The operator and the server itself have no limits.
+    `major` is the channel or aggregate that the limit applies to, or an anonymous caller's address.
+    The operator and the server itself are exempt.
     """
     if caller.kind not in ("user", "bot", "webhook") and not (caller.kind == "anonymous" and major):
         return None
@@ -39,7 +38,7 @@ def count_call(
     else:
         allowed = not runtime.counters.calls.use(key, 1, max_calls, now, rate.per)
         used, resets_at, _ = runtime.counters.calls.rows[key]
-        used = min(used, max_calls)  # An earlier process can have had a higher limit.
+        used = min(used, max_calls)  # An earlier process may have had a higher limit.
     reset_after = resets_at - now
     limit = RateLimitStatus(bucket_name, max_calls, max_calls - used, reset_after)
     if not allowed:
@@ -50,7 +49,7 @@ def count_call(
 
 
 def refund_call(runtime: Runtime, bucket_name: str, caller: Principal, major: int | str) -> None:
-    """Take a call back from a limit that lasts `PERSISTENT_WINDOW_S` or longer."""
+    """Refund a call to a limit whose window is at least `PERSISTENT_WINDOW_S`."""
     runtime.counters.calls.refund(_key(bucket_name, caller, major))
 
 
@@ -63,7 +62,7 @@ def _key(bucket_name: str, caller: Principal, major: int | str) -> tuple[str, in
 
 
 def _bearer_key(caller: Principal, bearer: BearerGrant) -> int:
-    """Return the key of an application's calls for a person. They leave the person's own limits."""
+    """Return the key for an application's calls on a user's behalf, counted separately."""
     return caller.user_id ^ bearer.application_id
 
 
@@ -71,14 +70,14 @@ GLOBAL_REQUESTS_PER_S = 50
 
 
 class GlobalRateLimiter:
-    """The rate limit of each user over all operations of the HTTP API."""
+    """The global per-user rate limit for the HTTP API."""
 
     def __init__(self, runtime: Runtime) -> None:
         self._runtime = runtime
         self._buckets: dict[int, RateLimitBucket] = {}
 
     def count(self, caller: Principal) -> None:
-        """Count a request; raise a 429 if the user had too many within the second."""
+        """Count a request; raise a 429 if the user exceeds the per-second limit."""
         key = caller.user_id if caller.bearer is None else _bearer_key(caller, caller.bearer)
         bucket = self._buckets.get(key)
         if bucket is None:

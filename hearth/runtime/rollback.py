@@ -1,7 +1,7 @@
-"""Keeps a refused call from leaving half of its work behind.
+"""Keeps a rejected call from leaving partial changes behind.
 
-SQL and the message log share no transaction. So a step before the deciding write registers its
-reversal in `RollbackStack`, and a step after it runs under `best_effort`.
+SQL and the message log don't share transactions. Steps before the decisive write register a
+compensating action in `RollbackStack`, and steps after it run under `best_effort`.
 """
 
 import logging
@@ -16,7 +16,7 @@ logger = logging.getLogger(__name__)
 
 
 class RollbackStack(list[Callable[[], Awaitable[None] | None]]):
-    """Reversals that the dispatcher runs if the call is refused.
+    """Compensating actions that the dispatcher runs if the call is rejected.
 
     Clear them once the change is stored.
     """
@@ -24,7 +24,7 @@ class RollbackStack(list[Callable[[], Awaitable[None] | None]]):
     __slots__ = ()
 
     async def run(self) -> None:
-        """Reverse the steps, last first."""
+        """Undo the steps in reverse order."""
         while self:
             with best_effort("rollback"):
                 if isawaitable(result := self.pop()()):

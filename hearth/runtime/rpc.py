@@ -1,6 +1,6 @@
-"""Calls from one process to the owner of an aggregate in another process, as bytes.
+"""Serializes operation calls from a follower to the leader.
 
-The caller uses `encode_call`, the owner `handle_call`, and the caller `decode_result`. The
+The caller uses `encode_call`, the leader `handle_call`, and the caller `decode_result`. The
 placement provides the transport.
 """
 
@@ -35,7 +35,7 @@ S = TypeVar("S", bound=Struct)
 
 
 class RpcRequest(Struct, array_like=True):
-    """A call on its way. `body` and `query` are packed forms."""
+    """A serialized call. `body` and `query` are encoded forms."""
 
     name: str
     who: Principal
@@ -45,11 +45,13 @@ class RpcRequest(Struct, array_like=True):
     reason: str | None
     uploads: list[Upload] = []
     only_count: bool = False
-    """Whether the caller runs or has refused the call, which only counts against its limit."""
+    """Whether to only charge the rate limit, because the follower ran or rejected the call
+    itself.
+    """
 
 
 class _RpcResponse(Struct, array_like=True):
-    """A reply. `value` is JSON; `refused` is the name of the error, more fields, and headers."""
+    """A response. `value` is JSON; `refused` has the error's name, extra fields and headers."""
 
     value: bytes | None
     limit: RateLimitStatus | None
@@ -73,13 +75,13 @@ def encode_call(
     reason: str | None,
     uploads: Sequence[Upload] = (),
 ) -> bytes:
-    """Return a decoded call as bytes."""
+    """Serialize a validated call."""
     packed = [None if part is None else _encode(part) for part in (body, query)]
     return _encode(RpcRequest(name, caller, params, packed[0], packed[1], reason, [*uploads]))
 
 
 def encode_count(name: str, caller: Principal, params: dict[str, int | str]) -> bytes:
-    """Return a call that only counts against its rate limit as bytes."""
+    """Serialize a call that only counts against its rate limit."""
     return _encode(RpcRequest(name, caller, params, None, None, None, only_count=True))
 
 
@@ -88,13 +90,14 @@ async def handle_call(
     frame: bytes,
     before_call: Callable[[RpcRequest, Struct | None], None] = lambda request, body: None,
 ) -> bytes:
-    """Run a packed call in the process that owns the aggregate; return the packed reply or refusal.
+    """Run a serialized call in the leader; return the serialized result or error.
 
-    `before_call` gets the decoded body before the operation, and can refuse the call.
+    `before_call` receives the decoded body first, and may reject the call.
     """
     request = _decode_request(frame)
     operation = OPERATIONS.get(request.name) or UNSUPPORTED.get(request.name)
-    if operation is None:  # The caller has a newer version, and this process is updated later.
+    # The caller runs a newer version, and this process has not been upgraded yet.
+    if operation is None:
         return _encode(_RpcResponse(None, None, (_ERROR_NAMES[id(errors.SHUTTING_DOWN)], {}, {})))
     body = _decode_form(request.body, operation.body)
     query = _decode_form(request.query, operation.query)
@@ -133,10 +136,10 @@ def _decoder(form: type[Struct]) -> Callable[[bytes | Raw], Struct]:
 
 
 def decode_result(name: str, frame: bytes) -> OperationResult:
-    """Return the reply to a packed call, or raise the refusal that the owner sent.
+    """Decode a call's result, or raise the error that the leader sent.
 
-    The value of an operation with a path stays JSON (`Raw`), because the HTTP door sends it on. For
-    commands, the value is decoded.
+    For HTTP operations the value stays JSON (`Raw`), because it is passed straight to the client.
+    For commands it is decoded.
     """
     response = _decode_response(frame)
     if response.refused is not None:
@@ -154,14 +157,12 @@ def decode_result(name: str, frame: bytes) -> OperationResult:
 
 
 def encode_snapshot(snapshot: Snapshot | None, version: int) -> bytes:
-    """Return a snapshot with its number as bytes, for a process that starts to follow the
-    aggregate.
-    """
+    """Serialize a snapshot and its version for a new follower."""
     if snapshot is None:
         return _encode(None)
     known = snapshot.users  # All users of this process.
     users = {i: known[i] for i in snapshot.members if i in known}
-    # Workers of earlier versions read the user of each presence.
+    # Workers of older versions read the user of each presence.
     presences = {user_id: each.for_user(user_id) for user_id, each in snapshot.presences.items()}
     portable = msgspec.structs.replace(
         snapshot, users=users, presences=presences, joined=None, n=version
@@ -174,10 +175,10 @@ _decode_table = msgspec.msgpack.Decoder(dict[int, Raw]).decode
 
 
 def decode_snapshot(frame: bytes) -> Snapshot | None:
-    """Return the snapshot that `encode_snapshot` turned into bytes.
+    """Deserialize the result of `encode_snapshot`.
 
-    The large tables are decoded row by row, so that equal IDs, names and roles become one object at
-    once. Duplicates would take 300 bytes for each member, and leave gaps in memory if freed later.
+    Large tables are decoded row by row, to intern IDs, names and roles right away. Duplicates would
+    cost 300 bytes per member, and fragment the heap if freed later.
     """
     parts = _decode_parts(frame)
     if parts is None:
@@ -185,7 +186,7 @@ def decode_snapshot(frame: bytes) -> Snapshot | None:
     small = _encode({**parts, "members": {}, "users": {}, "presences": {}})
     snapshot = cast(Snapshot, _decoder(Snapshot)(small))
     members, values = snapshot.members, dict[object, object]()
-    # The structs are frozen, but nobody else has them yet.
+    # The structs are frozen, but not shared yet.
     for _, member in _rows(parts["members"], Member):
         force_setattr(member, "guild_id", values.setdefault(member.guild_id, member.guild_id))
         if member.roles:

@@ -88,17 +88,17 @@ from hearth.util.tasks import BackgroundTasks
 logger = logging.getLogger(__name__)
 
 IDLE_TTL_S = 1800.0
-"""Seconds after which an unused aggregate leaves memory."""
+"""Idle seconds before an aggregate is evicted."""
 
 MAX_CONCURRENT_LOADS = 64
-"""Maximum aggregates that one caller loads at once."""
+"""How many aggregates one caller may load concurrently."""
 
 _EXPECTED_ERRORS = (EntryNotFoundError, EntryExistsError, EntryLimitError)
-"""Failures of the log that an operation answers with an error of its own."""
+"""Log errors that operations translate into their own API errors."""
 
 
 class PendingAppend(Struct, gc=False):
-    """The note that `Runtime.append` attaches to a log entry for `Runtime.on_batch_written`."""
+    """Context that `Runtime.append` attaches to a log entry for `Runtime.on_batch_written`."""
 
     aggregate: Aggregate
     events: tuple[Event, ...]
@@ -106,13 +106,11 @@ class PendingAppend(Struct, gc=False):
 
 
 CommitReceiver = Callable[[Aggregate | None, VisibilityIndex | None, Commit], None]
-"""Called for each commit with its aggregate, the aggregate's views before the commit, and the
-commit.
-"""
+"""A commit callback. Takes the aggregate, its views before the commit, and the commit."""
 
 
 class Runtime:
-    """Everything that one process knows: its aggregates, its stores and its settings."""
+    """The state of one process: its aggregates, stores, caches and settings."""
 
     def __init__(
         self,
@@ -181,18 +179,18 @@ class Runtime:
 
         self.aggregates: dict[int, Aggregate] = {}
         self.null_aggregate = Aggregate(self, 0)
-        """The aggregate of calls that belong to no guild, channel or user."""
+        """The aggregate for calls that don't belong to a guild, channel or user."""
         self.receivers: list[CommitReceiver] = []
         self.pending_appends = 0
-        """The number of entries that wait for the message log, without patient ones."""
+        """How many entries are queued for the message log, excluding low-priority ones."""
         self.before_batch_hooks: list[CommitCallback] = []
-        """Called with each batch of the message log, before its events are published."""
+        """Called with each message log batch, before its events are published."""
         self.after_batch_hooks: list[Callable[[], None]] = []
-        """Called after each batch of the message log."""
+        """Called after each message log batch."""
         self.on_loaded: Callable[[Aggregate], None] = lambda aggregate: None
-        """Called with each aggregate that has entered memory, before its first commit."""
+        """Called with each newly loaded aggregate, before its first commit."""
         self.confirm_replica: Callable[[Aggregate], Awaitable[None]] | None = None
-        """Confirm or drop an `UNCONFIRMED` copy."""
+        """Confirm or drop an `UNCONFIRMED` replica."""
         self._loading: dict[int, asyncio.Future[Aggregate]] = {}
         self._buffered: dict[int, list[Commit]] = {}
         """Commits that arrived while their aggregate was loading."""
@@ -202,7 +200,7 @@ class Runtime:
         self._commits_ended = False
         bus.subscribe(self.receive)
         if self.is_leader:
-            # Only the process that owns the aggregates writes to the log.
+            # Only the leader writes to the log.
             log.subscribe(self.on_batch_written)
 
     def wall_ms(self) -> int:
@@ -216,11 +214,10 @@ class Runtime:
     # Aggregates
 
     async def load_aggregate(self, aggregate_id: int) -> Aggregate:
-        """Return the aggregate of a guild or private channel with its snapshot; load it if
-        necessary.
+        """Return a guild's or DM's aggregate, loading it if necessary.
 
-        If another process owns the aggregate, this is a copy that follows the owner's commits. An
-        unknown key gives an aggregate without a snapshot, which is not kept.
+        In a follower, this is a replica that tracks the leader's commits. An unknown ID yields an
+        uncached aggregate without a snapshot.
         """
         # Look the aggregate up again after each await: a missed commit may have dropped it.
         while True:
@@ -236,7 +233,7 @@ class Runtime:
                 return aggregate
 
     async def load_aggregates(self, aggregate_ids: Iterable[int]) -> None:
-        """Load aggregates side by side, so that they share statements and frames."""
+        """Load aggregates concurrently, so their SQL queries and RPC frames are batched."""
         missing = [
             aggregate_id
             for aggregate_id in aggregate_ids
@@ -281,23 +278,23 @@ class Runtime:
             del self._loading[aggregate_id]
 
     def user_aggregate(self, user_id: int) -> Aggregate:
-        """Return the aggregate of a user. It has no snapshot."""
+        """Return a user's aggregate, which has no snapshot."""
         aggregate = self.aggregates.get(user_id)
         if aggregate is None:
             aggregate = self.aggregates[user_id] = Aggregate(self, user_id)
         return aggregate
 
     async def aggregate_id_of(self, channel_id: int) -> int | None:
-        """Return the key of a channel's aggregate, or None for an unknown channel.
+        """Return the ID of a channel's aggregate, or None for an unknown channel.
 
-        A channel never moves to another aggregate, so the answer is cached for good.
+        Channels never move between aggregates, so the result is cached forever.
         """
         aggregate_id = self._aggregate_by_channel.get(channel_id)
         if aggregate_id is None:
             try:
                 aggregate_id = await self.metadata.aggregate_id_of(channel_id)
             except DatabaseUnavailableError:
-                # Messages go on without the database in aggregates that are in memory.
+                # Keep messaging available in loaded aggregates during a database outage.
                 aggregate_id = self._find_loaded_aggregate_id(channel_id)
                 if aggregate_id is None:
                     raise
@@ -313,11 +310,11 @@ class Runtime:
         return None
 
     def cached_aggregate_id_of(self, channel_id: int) -> int | None:
-        """Return the cached answer of `aggregate_id_of`."""
+        """Return the cached result of `aggregate_id_of`."""
         return self._aggregate_by_channel.get(channel_id)
 
     def evict_idle(self, in_use: Callable[[int], bool]) -> int:
-        """Drop aggregates that were unused for half an hour; return their number."""
+        """Evict aggregates that have been idle for half an hour; return how many."""
         now = self.clock.now()
         idle = [
             aggregate_id
@@ -335,34 +332,34 @@ class Runtime:
         self.replica_demand.reset()
         return len(idle)
 
-    # Users and files, as replies and events show them
+    # Users and attachments for responses and events
 
     def user(self, user_id: int) -> User:
-        """Return a user that was loaded before; an unknown one is shown as deleted."""
+        """Return a cached user, or a deleted-user placeholder."""
         return self.users.get(user_id) or User(id=user_id, username="deleted_user")
 
     def cached_user(self, user_id: int) -> User | None:
-        """Return a user that was loaded before, or None."""
+        """Return a cached user, or None."""
         return self.users.get(user_id)
 
     def cached_account(self, user_id: int) -> User | None:
-        """Return a user like `cached_user`, but no imported author: nobody is behind those."""
+        """Like `cached_user`, but exclude imported authors, which are only placeholders."""
         user = self.users.get(user_id)
         return user if user is not None and user.imported_in is None else None
 
     def cached_user_in(self, aggregate_id: int, user_id: int) -> User | None:
-        """Return a user like `cached_user`, but an imported author only in their own guild."""
+        """Like `cached_user`, but return imported authors only in their own guild."""
         user = self.users.get(user_id)
         return user if user is not None and user.imported_in in (None, aggregate_id) else None
 
     async def load_users(self, ids: Iterable[int]) -> None:
-        """Read the users among `ids` that are not in memory yet."""
+        """Load any of these users that are not cached yet."""
         await self.users.load(ids)
 
     def sign_attachments(
         self, channel_id: int, attachments: Sequence[Attachment]
     ) -> tuple[AttachmentObject, ...]:
-        """Return attachments with signed addresses that are valid for a day."""
+        """Return attachments with signed URLs that are valid for a day."""
         if not attachments:
             return ()
         wall_s, settings = int(self.clock.wall()), self.settings
@@ -375,7 +372,7 @@ class Runtime:
             for attachment in attachments
         )
 
-    # Changes. docs/architecture.md compares these verbs in a table.
+    # Writes. docs/architecture.md compares these methods.
 
     async def commit(
         self,
@@ -386,11 +383,11 @@ class Runtime:
         store_only: Sequence[Entity] = (),
         hide: Sequence[Entity] = (),
     ) -> None:
-        """Store a change of an aggregate in one SQL transaction, then publish it with its events.
+        """Store a change in one SQL transaction, then publish it with its events.
 
-        The caller holds the aggregate's lock. Objects in `store_only` are stored in the same
-        transaction, but not published, because no process keeps them in memory. Objects in `hide`
-        are published as deleted, but their rows stay for an undo.
+        The caller must hold the aggregate's lock. Objects in `store_only` join the transaction but
+        are not published, because no process caches them. Objects in `hide` are published as
+        deleted, but their rows are retained for undo.
         """
         if not aggregate.call_state.lock.locked():
             raise RuntimeError("a commit needs the lock of its aggregate")
@@ -414,15 +411,15 @@ class Runtime:
             raise error
 
     async def end_commits(self, timeout_s: float) -> None:
-        """Wait for running commits, and refuse later ones: saved sessions would miss them."""
+        """Wait for running commits, and reject later ones: saved sessions would miss them."""
         self._commits_ended = True
         with suppress(TimeoutError):
             await asyncio.wait_for(self.tasks.wait("commit"), timeout_s)
 
     async def write(self, save: Sequence[Entity], delete: Sequence[Entity] = ()) -> None:
-        """Store objects that no process keeps in memory. Nothing is published; needs no lock.
+        """Store objects that no process caches. Publishes nothing and needs no lock.
 
-        Raises a 503 if the disk is full, like all verbs that store something.
+        Like every write method, it raises a 503 if the disk is full.
         """
         try:
             await self.metadata.commit(save, delete)
@@ -434,9 +431,9 @@ class Runtime:
     async def save(
         self, entities: Sequence[Entity], *, aggregate_id: int = 0, delete: Sequence[Entity] = ()
     ) -> None:
-        """Store accounts, tokens or a new guild, and update the caches of every process.
+        """Store accounts, tokens or a new guild, and update every process's caches.
 
-        No snapshot may hold these objects yet. No client is told; needs no lock.
+        The objects must not be in a snapshot yet. Sends no events and needs no lock.
         """
         await self.write(entities, delete)
         self.bus.publish(Commit(aggregate_id, self.epoch, 0, entities, delete))
@@ -448,9 +445,9 @@ class Runtime:
         delete: Sequence[Entity] = (),
         events: Sequence[Event] = (),
     ) -> None:
-        """Apply a change in memory and tell clients, in every process. Nothing is stored.
+        """Apply a change in every process and notify clients, without storing it.
 
-        The change is stored already, or lives in memory only, such as a presence.
+        Use this for changes that are already stored, or are transient, such as presences.
         """
         version = aggregate.version + 1
         self.bus.publish(Commit(aggregate.id, self.epoch, version, save, delete, events))
@@ -458,18 +455,18 @@ class Runtime:
     # Writing to the message log
 
     def require_log_space(self) -> None:
-        """Raise a 503 if the log takes no messages now. Call it before preparing a `append`."""
+        """Raise a 503 if the log cannot accept messages. Call it before preparing an `append`."""
         try:
             self.log.require_space()
         except StorageFullError as error:
             raise error.to_api_error() from error
 
     def append(self, aggregate: Aggregate, entry: LogEntry, *events: Event) -> asyncio.Future[None]:
-        """Queue an entry for the message log; needs no lock, because the log orders its entries.
+        """Queue an entry for the message log. Needs no lock: the log orders its entries.
 
-        The future is done once the entry is on disk and the events are published. It fails with
-        `EntryNotFoundError`, `EntryExistsError` or `EntryLimitError` if the log cannot do what the
-        entry asks (see `EntryKind`), and with `ApiError` if the disk is full.
+        The future resolves once the entry is durable and its events are published. It fails with
+        `EntryNotFoundError`, `EntryExistsError` or `EntryLimitError` if the log cannot apply the
+        entry (see `EntryKind`), and with `ApiError` if the disk is full.
         """
         done: asyncio.Future[None] = asyncio.get_running_loop().create_future()
         entry.context = PendingAppend(aggregate, events, done)
@@ -508,12 +505,12 @@ class Runtime:
     # Read states
 
     def acknowledge(self, ack: MessageAck) -> None:
-        """Tell a user's sessions how far the user has read; store it within two seconds."""
+        """Publish a user's read position to their sessions, and store it within two seconds."""
         self.read_states.set(ack.user, ack.channel, ack.message_id, rewind=ack.manual)
         self.publish(self.user_aggregate(ack.user), events=[ack])
 
     async def delete_read_state(self, user_id: int, channel_id: int) -> None:
-        """Delete the read mark of a user in a channel."""
+        """Delete a user's read state for a channel."""
         self.read_states.discard(user_id, channel_id)
         state = ReadState(user_id=user_id, channel_id=channel_id, last_message_id=0)
         await self.write([], [state])
@@ -572,7 +569,7 @@ class Runtime:
         self._apply(replica, commit)
 
     def _drop_replica(self, replica: Aggregate, epoch: int) -> None:
-        """Discard a stale replica. The empty commit makes its sessions identify again."""
+        """Discard a stale replica. The empty commit makes its sessions re-identify."""
         del self.aggregates[replica.id]
         self._notify_receivers(None, None, Commit(replica.id, epoch, 0))
 
@@ -598,7 +595,7 @@ class Runtime:
 
 
 def _resolve_futures(results: Sequence[tuple[LogEntry, Exception | None]]) -> None:
-    """Give each poster who still waits the outcome of its entry."""
+    """Resolve the futures of the callers that are still waiting."""
     for entry, error in results:
         pending = entry.context
         assert isinstance(pending, PendingAppend)

@@ -1,4 +1,4 @@
-"""Scopes: the aggregate and the caller of a call, and what the caller may do there."""
+"""Scopes: a call's aggregate, its caller, and what the caller may do there."""
 
 from collections.abc import Mapping, Sequence
 from functools import partial
@@ -59,20 +59,20 @@ Params = Mapping[str, int | str]
 
 
 class AuditDraft(msgspec.Struct, frozen=True, gc=False):
-    """An audit log entry of a commit. The reason comes from the request."""
+    """A commit's audit log entry. The reason comes from the request."""
 
     action: AuditAction
     target_id: int | None
     changes: Sequence[FieldChange] = ()
     options: Mapping[str, str] | None = None
     channel: Channel | None = None
-    """The channel or thread that the entry is about, unless the snapshot tells."""
+    """The affected channel or thread, if it cannot be derived from the snapshot."""
     id: int = 0
     """The ID of the entry and of its `ModeratorAction`, if the caller must know it beforehand."""
 
 
 class Scope:
-    """The base of all scopes: runtime, aggregate, caller and the parameters of the path."""
+    """The base of all scopes: runtime, aggregate, caller and path parameters."""
 
     __slots__ = (
         "aggregate",
@@ -92,7 +92,7 @@ class Scope:
         self.runtime = runtime
         self.aggregate = aggregate
         self.version = aggregate.version
-        """Number of the aggregate's last commit when the caller was checked."""
+        """The aggregate's version when the caller was authorized."""
         self.caller = caller
         self.params = params
         self.reason: str | None = None
@@ -100,32 +100,30 @@ class Scope:
         self.uploads: Sequence[Upload] = ()
         """Files that came with the request."""
         self.automod_matches: Sequence[Violation] = ()
-        """The catches of automod in a message that is not stored yet."""
+        """Automod matches for a message that is not stored yet."""
         self.rollback = RollbackStack()
 
     has_snapshot: ClassVar[bool] = False
-    """Whether the aggregate is a guild or a private channel, and has a snapshot."""
+    """Whether the aggregate is a guild or a DM, and has a snapshot."""
 
     token_in_path: ClassVar[bool] = False
     """Whether a token in the path identifies the caller, who then arrives as anonymous."""
 
     @classmethod
     async def locate(cls, runtime: Runtime, caller: Principal, params: Params) -> int:
-        """Return the key of the aggregate that a call belongs to; raise `ApiError` if there is
-        none.
-        """
+        """Return the ID of a call's aggregate; raise `ApiError` if there is none."""
         raise NotImplementedError
 
     @classmethod
     def rate_limit_principal(
         cls, aggregate: Aggregate, caller: Principal, params: Params
     ) -> Principal:
-        """Return the caller whose rate limit a call with a token in its path counts against."""
+        """Return the caller to rate-limit when the path contains a token."""
         return caller
 
     @classmethod
     def uploader_id(cls, caller: Principal, params: Params) -> int:
-        """Return the user or webhook whose limit the files of a call count against."""
+        """Return the user or webhook whose upload quota the call uses."""
         return int(params.get("webhook_id", caller.user_id))
 
     @classmethod
@@ -144,9 +142,9 @@ class Scope:
             raise ApiError(MISSING_PERMISSIONS)
 
     def rate_limit(self, bucket: str, rate: Rate) -> None:
-        """Count this call against a second rate limit, beside the operation's own.
+        """Count this call against an additional rate limit.
 
-        A refused call does not count against a long limit, such as that on name changes.
+        Rejected calls don't count against long-window limits, such as the one on name changes.
         """
         count_call(self.runtime, self.aggregate, bucket, rate, self.caller, self.aggregate.id)
         if rate.per >= PERSISTENT_WINDOW_S:
@@ -157,12 +155,12 @@ class Scope:
     def publish(
         self, events: Sequence[Event], *, save: Sequence[Entity] = (), delete: Sequence[Entity] = ()
     ) -> None:
-        """Publish something that lives in memory only, such as typing. See `Runtime.publish`."""
+        """Publish a transient change, such as typing. See `Runtime.publish`."""
         self.runtime.publish(self.aggregate, save, delete, events)
 
 
 class PublicScope(Scope):
-    """For everybody, with or without a token. It has no aggregate."""
+    """For everyone, with or without a token. It has no aggregate."""
 
     @classmethod
     async def locate(cls, runtime: Runtime, caller: Principal, params: Params) -> int:
@@ -182,15 +180,15 @@ class UserScope(Scope):
 
 
 class RelationshipScope(Scope):
-    """For a person and their relationship with the user `user_id`.
+    """For a user and their relationship with the user `user_id`.
 
-    The aggregate is that of the lower user ID, so both sides change under one lock.
+    It uses the lower user ID's aggregate, so both sides change under one lock.
     """
 
     @classmethod
     async def locate(cls, runtime: Runtime, caller: Principal, params: Params) -> int:
         user_id = int(params["user_id"])
-        # The ID could be that of a guild, whose aggregate must not be used as that of a user.
+        # The ID might be a guild's, whose aggregate must not be treated as a user's.
         await runtime.load_users([user_id])
         if runtime.cached_account(user_id) is None:
             raise ApiError(UNKNOWN_USER if caller.user_id else UNAUTHORIZED)
@@ -209,7 +207,7 @@ class RelationshipScope(Scope):
         delete: Sequence[Entity] = (),
         events: Sequence[Event] = (),
     ) -> None:
-        """Commit a change and tell both users. See `Runtime.commit`."""
+        """Commit a change and notify both users. See `Runtime.commit`."""
         await self.runtime.commit(self.aggregate, save, delete, events)
 
 
@@ -238,7 +236,7 @@ class SystemUserScope(Scope):
 
 
 class HumanScope(UserScope):
-    """For people, not bots. The aggregate is the caller's own."""
+    """For users, not bots. The aggregate is the caller's own."""
 
     def authorize(self) -> None:
         super().authorize()
@@ -263,7 +261,7 @@ class GuildScope(Scope):
     has_snapshot = True
 
     allows_stranded_bots: ClassVar[bool] = False
-    """Whether a capped bot may call after the person who added it has left."""
+    """Whether a capped bot may call after the user who added it has left."""
 
     snapshot: Snapshot
     member: Member | None
@@ -300,7 +298,7 @@ class GuildScope(Scope):
 
     @property
     def guild(self) -> Guild:
-        """The guild. Raises 50003 in a private channel."""
+        """The guild. Raises 50003 in a DM."""
         guild = self.snapshot.guild
         if guild is None:
             raise ApiError(NOT_IN_DM)
@@ -327,14 +325,14 @@ class GuildScope(Scope):
         return has_message_access(self.snapshot, self.member, channel, bits)
 
     def can_view(self, channel_id: int | None) -> bool:
-        """Return whether the caller sees a channel of this guild. None stands for the guild."""
+        """Return whether the caller can view a channel in this guild. None means the guild."""
         if channel_id is None:
             return True
         channel = self.snapshot.channels.get(channel_id)
         return channel is not None and bool(self.permissions_in(channel) & P.VIEW_CHANNEL)
 
     def restrict(self, retained: int) -> None:
-        """Take all permissions but `retained` from the caller, for the rest of this call."""
+        """Restrict the caller to the `retained` permissions for the rest of this call."""
         self._permissions = self.permissions & retained
 
     def has_permission(self, needs: int) -> bool:
@@ -347,14 +345,14 @@ class GuildScope(Scope):
         self.require_mfa(needs)
 
     def _permission_error(self, needs: int) -> ApiError:
-        """Return the refusal for missing permissions. It names the caller's timeout or hold."""
+        """Return the error for missing permissions. It names the caller's timeout or hold."""
         exc = missing_permissions(needs & ~self.permissions)
         if self.member and is_read_only(self.snapshot, self.member, self.runtime.wall_ms()):
             exc.extra = {"reason": read_only_reason(self.member)}
         return exc
 
     def require_mfa(self, needs: int) -> None:
-        """Raise 60003 if the guild demands a second factor for `needs` and the person has none."""
+        """Raise 60003 if the guild requires 2FA for `needs` and the user has not enabled it."""
         guild = self.snapshot.guild
         if (
             needs & MFA_PERMISSIONS
@@ -390,9 +388,10 @@ class GuildScope(Scope):
         hide: Sequence[Entity] = (),
         recorded: bool = False,
     ) -> None:
-        """Commit a change with its audit entries, and tell everybody. See `Runtime.commit`.
+        """Commit and publish a change with its audit entries. See `Runtime.commit`.
 
-        The change is recorded for an undo, unless the caller has `recorded` it in `store_only`.
+        The change is recorded for undo, unless the caller has already `recorded` it in
+        `store_only`.
         """
         entries = [self._audit_entry(draft) for draft in audit]
         before, removed = self.aggregate.snapshot or self.snapshot, [*delete, *hide]
@@ -440,10 +439,10 @@ class GuildScope(Scope):
 
 
 class ChannelScope(GuildScope):
-    """For those who may see the channel `channel_id`, a guild's or a private one.
+    """For those who may see the channel `channel_id`, in a guild or a DM.
 
-    A private channel has no guild, so `guild` and `require` refuse what only guilds have. Callers
-    who are not in it get the same answer as for an unknown channel.
+    In a DM, `guild` and `require` reject guild-only features. Callers outside the DM get the same
+    error as for an unknown channel.
     """
 
     __slots__ = ("channel",)
@@ -476,7 +475,7 @@ class ChannelScope(GuildScope):
 
     @property
     def thread(self) -> Thread:
-        """The channel as a thread, as it is now. Raises 50024 for other channels."""
+        """The thread's current state. Raises 50024 for other channel types."""
         if not self.channel.is_thread:
             raise ApiError(WRONG_CHANNEL_TYPE)
         snapshot = self.aggregate.snapshot

@@ -1,4 +1,4 @@
-"""Settings of a server that operations need."""
+"""The server settings that operations need."""
 
 import secrets
 from pathlib import Path
@@ -9,30 +9,30 @@ from hearth.core.messages.files.attachments import MediaLimits
 
 
 class RuntimeSettings(Struct, kw_only=True):
-    """Values from the configuration, and from the start of the server."""
+    """Values from the configuration, and values determined at startup."""
 
     key: bytes = field(default_factory=lambda: secrets.token_bytes(32))
-    """Secret key of the server. A random one makes sealed data unreadable after a restart."""
+    """The server's secret key. A random one makes encrypted data unreadable after a restart."""
     name: str = "Hearth"
-    """The name of the server, as people see it."""
+    """The server's display name."""
     scale: float = 1.0
-    """Factor for all rate limits."""
+    """Multiplier for all rate limits."""
     registration: str = "invite"
-    """The mode of registration: open, invite or closed."""
+    """The registration mode: open, invite or closed."""
     application_creators: str = "everyone"
-    """The people who can create applications: everyone, operators or nobody."""
+    """The users who can create applications: everyone, operators or nobody."""
     applications_per_person: int = 10
-    """Maximum applications that a person can create."""
+    """Maximum applications that a user can create."""
     sticker_packs: tuple[int, ...] = ()
-    """The guilds whose stickers everybody can send."""
+    """The guilds whose stickers everyone can send."""
     discovery: bool = True
-    """Whether people can find and join the guilds that want to be listed."""
+    """Whether users can find and join the guilds that want to be listed."""
     console: bool = True
     """Whether operators can use the console."""
     discord_login: tuple[str, str] | None = None
-    """The client ID and secret with which people log in with Discord to claim their messages."""
+    """The Discord OAuth2 client ID and secret, for claiming imported messages."""
     origin: str = "http://localhost"
-    """Address of the server, used in links and file addresses."""
+    """The server's base URL for links and files."""
     listening: list[str] = []
     """The URLs at which this process accepts connections."""
     data: Path | None = None
@@ -42,10 +42,10 @@ class RuntimeSettings(Struct, kw_only=True):
     media: MediaLimits = field(default_factory=MediaLimits)
     """Limits for uploaded files."""
     push_contact: str | None = None
-    """The contact of the operator for push services: a `mailto:` or `https:` URL."""
+    """The operator's contact for push services: a `mailto:` or `https:` URL."""
     answer_s: int = 3
-    """Time that a bot has for its first answer to an interaction."""
+    """How long a bot has for its initial interaction response."""
     keep_deleted_s: int = 168 * 3600
-    """Time for which the actions of moderators can be undone."""
+    """How long moderator actions can be undone."""
     guests_check_voice: bool = True
-    """Whether people without an account can test their voice connection."""
+    """Whether users without an account can test their voice connection."""

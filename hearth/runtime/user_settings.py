@@ -1,4 +1,4 @@
-"""Reads the settings that a person's clients share."""
+"""Reads the settings that a user's clients share."""
 
 import msgspec
 
@@ -7,6 +7,6 @@ from hearth.runtime.runtime import Runtime
 
 
 async def load_user_settings(runtime: Runtime, user_id: int) -> UserSettingsPatch:
-    """Return the settings that a person has changed."""
+    """Return the settings that a user has changed."""
     data = await runtime.metadata.setting(user_id, JSON_SETTINGS)
     return msgspec.json.decode(data or b"{}", type=UserSettingsPatch)

@@ -1,7 +1,4 @@
-"""Changes of voice states.
-
-Every change goes through this module, under the lock of the aggregate.
-"""
+"""Voice state changes. All of them go through this module, under the aggregate's lock."""
 
 import secrets
 from asyncio import Future
@@ -47,7 +44,7 @@ def apply_voice_changes(
     changes: Sequence[VoiceStateChange],
     events: Iterable[Event] = (),
 ) -> None:
-    """Apply changes of voice states, with their events and their effects on channels."""
+    """Apply voice state changes, with their events and their effects on channels."""
     snapshot = aggregate.snapshot
     assert snapshot is not None
     states = dict(snapshot.voice_states)
@@ -91,7 +88,7 @@ def _update_channel(
     delete: list[Entity],
     events: list[Event],
 ) -> None:
-    """Start the status of a voice channel with its first person, and end it with the last."""
+    """Start the status of a voice channel with its first user, and end it with the last."""
     snapshot = aggregate.snapshot
     assert snapshot is not None
     current = snapshot.voice_channels.get(channel_id)
@@ -143,7 +140,7 @@ def _announce_stage_changes(
 
 
 def _is_speaker(state: VoiceState) -> bool:
-    """Return whether somebody on a stage is a speaker, not only invited."""
+    """Return whether a user on a stage is a speaker, not only invited."""
     return not state.suppress and state.request_to_speak_ms is None
 
 
@@ -174,7 +171,7 @@ def _update_call(
     delete: list[Entity],
     events: list[Event],
 ) -> None:
-    """Stop ringing people who joined a call, and end the call when the last person leaves."""
+    """Stop ringing users who joined a call, and end the call when the last user leaves."""
     snapshot = aggregate.snapshot
     assert snapshot is not None
     call = snapshot.calls.get(channel_id)
@@ -196,7 +193,7 @@ def _update_call(
 
 
 def _record_call_end(runtime: Runtime, aggregate: Aggregate, call: Call) -> None:
-    """Write into the message of a call that it ended, and who took part."""
+    """Update a call's message with its end time and participants."""
     record = runtime.log.get(call.channel_id, call.message_id)
     if record is None:
         return
@@ -204,7 +201,7 @@ def _record_call_end(runtime: Runtime, aggregate: Aggregate, call: Call) -> None
         ended = CallRecord(participants=call.joined, ended_at_ms=runtime.wall_ms())
         message = replace(decode_record(record), call=ended)
         entry = LogEntry(EntryKind.UPDATE, message.channel_id, message.id, encode_record(message))
-        # The message may be deleted meanwhile. Then nothing is left to do.
+        # The message may have been deleted, in which case there is nothing to do.
         runtime.append(aggregate, entry, MessageUpdate(message)).add_done_callback(_ignore_result)
 
 
@@ -214,9 +211,9 @@ def _ignore_result(done: Future[None]) -> None:
 
 
 def reconcile_voice_states(runtime: Runtime, aggregate: Aggregate) -> None:
-    """Disconnect people who may not be in voice any more, and correct the flags of the others.
+    """Disconnect users who have lost voice access, and correct the others' flags.
 
-    The dispatcher calls this after each change of an aggregate. Never add an `await` here.
+    The dispatcher calls this after every change to an aggregate. It must stay synchronous.
     """
     snapshot = aggregate.snapshot
     if snapshot is None or not snapshot.voice_states:
@@ -242,7 +239,7 @@ def _has_read_only_owner(runtime: Runtime, snapshot: Snapshot, bot_id: int) -> b
 
 
 def node_for(runtime: Runtime, aggregate: Aggregate, channel_id: int) -> str:
-    """Return the node for somebody who enters a channel. Only a cluster has nodes."""
+    """Return the node for a user who enters a channel. Only a cluster has nodes."""
     if runtime.voice.nodes is None or aggregate.snapshot is None:
         return ""
     return room_node_id(aggregate.snapshot, channel_id) or runtime.voice.nodes.place_room(

@@ -1,15 +1,14 @@
-"""The layer of each stream that a viewer shows, by its size and the bandwidth. Pure."""
+"""Chooses a viewer's simulcast layers from display size and bandwidth. Sans-I/O."""
 
 import math
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 _DEFAULT_BITRATES = (200_000.0, 700_000.0, 2_500_000.0)
-"""Assumed bits/s of layers that were not measured yet, from the smallest of three."""
+"""Assumed bits/s of the three layers until they are measured, smallest first."""
 
 _UPGRADE_HEADROOM = 1.15
-"""A better layer needs a little more free bandwidth than it costs, so that layers do not flicker.
-"""
+"""Upgrading requires some bandwidth headroom, so layers don't flap."""
 
 
 class LayerRequest(NamedTuple):
@@ -22,9 +21,9 @@ class LayerRequest(NamedTuple):
     pixels: int
     """How many pixels the viewer shows, or 0 if unknown."""
     bitrates: Sequence[float]
-    """bits/s of its layers, smallest first. 0 is not measured."""
+    """Layer bitrates in bits/s, smallest first. 0 means not measured."""
     heights: Sequence[int]
-    """Picture heights of its layers. 0 is unknown."""
+    """Layer frame heights. 0 means unknown."""
     current_layer: int | None
     """The layer that the viewer gets now."""
 
@@ -35,7 +34,7 @@ def ideal_layer(request: LayerRequest) -> int:
     chosen = min(best, request.quality * len(request.bitrates) // 101)
     if request.pixels and all(request.heights):
         for rank, height in enumerate(request.heights):
-            # Videos are 16:9, and nobody sees that a picture is enlarged a little.
+            # Assume 16:9. Slight upscaling is not noticeable.
             if height * height * 16 / 9 * 1.3 >= request.pixels:
                 return min(rank, chosen)
     return chosen
@@ -44,11 +43,11 @@ def ideal_layer(request: LayerRequest) -> int:
 def allocate(
     requests: Sequence[LayerRequest], budget: float, cap: float = math.inf
 ) -> dict[int, int]:
-    """Return the layer of each stream, by SSRC.
+    """Return the layer for each stream, by SSRC.
 
-    Every stream gets its smallest layer, even if the budget is too small, because the budget is an
-    estimate. Streams that exceed the cap get -1, which is nothing. Then screens improve step by
-    step, and after them the largest pictures.
+    Every stream gets its smallest layer even if that exceeds the budget, which is only an estimate.
+    Streams over the cap get -1 (paused). Screens are then upgraded step by step, followed by the
+    largest tiles.
     """
     ranked = sorted(
         requests,
@@ -69,7 +68,7 @@ def allocate(
             if rank == 0 or rank > ideal_layer(request):
                 continue
             increase = _bitrate(request, rank) - _bitrate(request, rank - 1)
-            # A layer that is shown already needs no reserve.
+            # The current layer needs no headroom.
             headroom = (
                 1.0
                 if request.current_layer is not None and request.current_layer >= rank
@@ -100,9 +99,9 @@ def next_upgrade_bitrate(requests: Sequence[LayerRequest], chosen: Mapping[int, 
 
 
 def fair_shares(demands: Sequence[float], capacity: float) -> list[float]:
-    """Return what each viewer gets of a limited capacity.
+    """Divide a capacity among viewers with max-min fairness.
 
-    Viewers who want little get all of it. The others get equal shares.
+    Small demands are met in full, and the other viewers get equal shares.
     """
     granted = [0.0] * len(demands)
     remaining = capacity

@@ -1,4 +1,4 @@
-"""The assignment of published tracks to the receive slots of viewers."""
+"""Assigns published tracks to viewers' receive slots."""
 
 from __future__ import annotations
 
@@ -33,13 +33,13 @@ class Subscriber(TrackPublisher, Protocol):
 
 
 SlotConnector = Callable[[ReceiveSlot, AudioTrack | VideoTrack | None], None]
-"""Lets a slot receive another track, or none."""
+"""Switches a slot to another track, or to none."""
 
 
 def active_tracks(
     tracks: Iterable[AudioTrack | VideoTrack],
 ) -> tuple[list[AudioTrack], list[VideoTrack]]:
-    """Return what can be heard, the loudest first, and what can be seen, screens first."""
+    """Return the audio tracks, loudest first, and the video tracks, screens first."""
     audio: list[AudioTrack] = []
     video: list[VideoTrack] = []
     for track in tracks:
@@ -62,7 +62,7 @@ def assign_audio(
     """Give each audible microphone a slot.
 
     As long as there are enough slots, everyone keeps theirs. Otherwise a speaker takes the slot of
-    the person who has been silent for the longest time.
+    the user who has been silent for the longest time.
     """
     if not slots:
         return
@@ -104,7 +104,7 @@ def requested_quality(viewer: Subscriber, track: VideoTrack) -> int:
 def _layer_request(
     viewer: Subscriber, track: VideoTrack, slot: VideoSlot, now: float
 ) -> tuple[LayerRequest, list[int]]:
-    """Return what a viewer asks of a stream, and the ranks of the layers that arrive."""
+    """Return a viewer's demand for a stream, and the ranks of its active layers."""
     running = [layer for layer in track.layers if layer.is_active(now)] or track.layers[:1]
     request = LayerRequest(
         track.ssrc,

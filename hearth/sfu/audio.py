@@ -1,4 +1,4 @@
-"""Published sound, and the peers that receive it."""
+"""Published audio, and the peers that receive it."""
 
 from __future__ import annotations
 
@@ -18,13 +18,13 @@ OPUS_HZ = 48_000
 VIDEO_HZ = 90_000
 
 _REPORT_LIFETIME_S = 12.0
-"""How long a listener's report of losses counts. Browsers send one every five seconds."""
+"""How long a listener's loss report is valid. Browsers send one every five seconds."""
 
 _UNKNOWN_LEVEL = 40
 
 
 class BotTransport(Protocol):
-    """The way to a bot, which uses Discord's UDP protocol instead of WebRTC."""
+    """The transport to a bot, which uses Discord's UDP protocol instead of WebRTC."""
 
     def send_audio(
         self, source: TrackPublisher, sequence: int, timestamp: int, marker: bool, payload: bytes
@@ -33,11 +33,11 @@ class BotTransport(Protocol):
         ...
 
     def forget(self, source: TrackPublisher) -> None:
-        """Release what is kept for a peer that left the room."""
+        """Release the state for a peer that left the room."""
         ...
 
     def tick(self, now: float) -> None:
-        """Do what is due. Called about every 50 ms with monotonic seconds."""
+        """Run due timers. Called about every 50 ms with monotonic seconds."""
         ...
 
     def close(self) -> None:
@@ -62,16 +62,16 @@ class TrackPublisher(Protocol):
         ...
 
     def bots(self) -> Sequence[BotTransport]:
-        """Return the ways to all bots that may hear it."""
+        """Return the transports of all bots that may hear it."""
         ...
 
     def started_speaking(self, track: AudioTrack, now: float) -> None:
-        """Tell the room at once that a silent track became loud."""
+        """Notify the room immediately that a silent track became active."""
         ...
 
 
 class AudioTrack:
-    """A microphone, or the sound of a screen."""
+    """A microphone, or the audio of a screen."""
 
     kind: MediaKind = "audio"
 
@@ -84,11 +84,11 @@ class AudioTrack:
         self.mid = mid
         self.slots: list[ReceiveSlot] = []
         self.changed = True
-        """Whether the receivers must be chosen again at the next packet."""
+        """Whether to recompute the receivers on the next packet."""
         self.audible = True
         """Whether it is forwarded. In large rooms only the loudest are."""
         self.peak = 127
-        """The loudest level since the last look, in -dBov."""
+        """The peak level since the last tick, in -dBov."""
         self.active = False
         self.packets = 0
         self.octets = 0
@@ -100,7 +100,7 @@ class AudioTrack:
 
     @property
     def allowed(self) -> bool:
-        """Whether the publisher may send this sound."""
+        """Whether the publisher may send this audio."""
         permissions = self.publisher.permissions
         return permissions.screen_sound if self.is_screen_audio else permissions.audio_in
 
@@ -123,7 +123,7 @@ class AudioTrack:
         sequence, timestamp = self.rewriter.rewrite(source, sequence, timestamp, now)
         if self.changed:
             if sequence != self.rewriter.last:
-                # Only the newest packet starts a new choice of receivers.
+                # Only the newest packet triggers recomputing the receivers.
                 return
             self._choose_receivers(sequence)
         self.packets += 1
@@ -155,9 +155,9 @@ class AudioTrack:
         self.reset_receivers()
 
     def worst_loss(self, now: float) -> float:
-        """Return the largest share of packets that any listener loses, from 0 to 1.
+        """Return the worst packet loss among the listeners, from 0 to 1.
 
-        Opus repairs losses if the speaker's browser knows of them.
+        Opus adds error correction if the speaker's browser knows about the loss.
         """
         return max(
             (slot.loss[0] for slot in self._live if now - slot.loss[1] < _REPORT_LIFETIME_S),
@@ -165,7 +165,7 @@ class AudioTrack:
         )
 
     def reset_receivers(self) -> None:
-        """Send to nobody until the next packet, which starts a new choice of receivers."""
+        """Clear the receivers. The next packet recomputes them."""
         for slot in self._live:
             if slot.stop() and self.rewriter.last is not None:
                 slot.last = (self.rewriter.last + slot.offset) % SEQUENCE_MODULUS

@@ -1,52 +1,50 @@
-"""An estimate of each viewer's bandwidth, from its reports and from trials. Pure.
+"""Estimates each viewer's bandwidth from RTCP reports and probes. Sans-I/O.
 
-A browser reports how much it can receive (REMB). This value follows what is sent and rises slowly:
-a low value means nothing, a falling one means that too much was sent. New viewers are therefore
-assumed to have much bandwidth, and the estimate falls within two seconds if they do not.
+Browsers report how much they can receive (REMB). That value tracks the send rate and rises slowly:
+a low value means nothing, but a falling one means congestion. New viewers therefore start with a
+high estimate, which drops within two seconds if it is wrong.
 
-Before more is sent again, it is tried with padding (a probe), so that no picture breaks.
+A higher bitrate is first probed with padding, so a failed attempt doesn't disrupt the video.
 
-Some networks lose a share of all packets, whatever the bitrate. Losses are therefore counted over
-all streams, and must be more than chance explains. Such a network neither lowers the estimate nor
-prevents probes.
+Some networks lose packets at any bitrate. Loss is therefore measured across all streams and must be
+statistically significant, so such networks neither lower the estimate nor prevent probes.
 """
 
 import math
 from typing import NamedTuple
 
 INITIAL_BITRATE = 2_500_000.0
-"""Assumed bits/s of new viewers."""
+"""The initial estimate, in bits/s."""
 
 MIN_BITRATE, MAX_BITRATE = 150_000.0, 50_000_000.0
 
 _GROWTH = 1.08
-"""Growth of the estimate per second without trouble, up to half more than what is sent."""
+"""Growth per second without congestion, up to 1.5 times the send rate."""
 
 _LOSS_HIGH, _LOSS_LOW = 0.10, 0.02
 _LOSS_SEVERE = 0.25
-"""With losses above this share, the packets that arrive show the bandwidth."""
+"""Above this loss rate, the delivered bitrate is taken as the bandwidth."""
 
 _LOSS_SIGMAS = 2.0
-"""Losses count as too high if they exceed the limit by this many standard deviations, because one
-report covers few packets."""
+"""Loss must exceed the limit by this many standard deviations: samples are small."""
 
 _REPORT_TTL_S = 2.5
-"""How long a report of losses counts."""
+"""How long a loss report is valid."""
 
 _FIRST_REPORT, _MAX_REPORTED = 30, 10_000
 """Assumed packets in the first report of a stream, and the maximum in any other."""
 
 _REMB_TTL_S = 3.0
-"""How long a REMB value counts."""
+"""How long a REMB value is valid."""
 
 _MAX_QUEUE_DELAY_S = 0.2
-"""Packets that take this much longer than the fastest ones wait in a queue: too much is sent."""
+"""This much delay above the minimum indicates queuing, and thus congestion."""
 
 _MIN_RTT_TTL_S = 30.0
 """How long the fastest round trip is remembered. The route may change."""
 
 _PROBE_BACKOFF_S = (3.0, 6.0, 12.0, 24.0)
-"""Time without probes after the first trouble, after the second in a row, and so on."""
+"""Probe backoff after the first, second and further consecutive congestion events."""
 
 _BACKOFF_RESET_S = 60.0
 
@@ -60,14 +58,14 @@ _REPORT_LAG_S = 1.5
 """How long reports still describe the time before a change."""
 
 _PROBE_NACK_ALLOWANCE = 6
-"""Requests for lost packets that end a probe, besides twice the usual number."""
+"""How many NACKs abort a probe, on top of twice the baseline."""
 
 _PADDING_STEPS = (0.2, 0.4, 0.7, 1.0)
 """The padding of a probe grows in these steps."""
 
 
 class BandwidthProbe(NamedTuple):
-    """A trial that sends more than there is to show."""
+    """A bandwidth probe, which adds padding to the video."""
 
     target: float
     """Total bits/s."""
@@ -86,40 +84,40 @@ class BandwidthEstimator:
         """bits/s that the next better layer needs, or 0. Set by the caller."""
         self.probe: BandwidthProbe | None = None
         self.needs_update = False
-        """Whether a report shows far too many losses: call `update` at once."""
+        """Whether a report shows severe loss. If so, call `update` immediately."""
         self._remb: tuple[float, float] | None = None
         self._remb_fell = False
         self._highest: dict[int, int] = {}
         """SSRC → the sequence number at which its last report ended."""
         self._reported: list[tuple[float, float, float]] = []
-        """Per look: the time, and the lost and total packets in new reports."""
+        """Per update: the time, and the lost and total packets in new reports."""
         self._lost = self._expected = 0.0
         self._rtts: list[tuple[float, float]] = []
         self._nacks = 0
         self._nack_rate = 0.0
-        """Requests for lost packets per second outside of probes."""
+        """Baseline NACKs per second, outside of probes."""
         self._nack_limit = 0.0
-        """Requests for lost packets that end the current probe."""
+        """How many NACKs abort the current probe."""
         self._previous_next_bitrate = 0.0
-        """`next_bitrate` at the last look. Bitrates of new streams jump."""
+        """`next_bitrate` at the last update. New streams have erratic bitrates."""
         self._queued = 0
-        """Successive reports that show a queue."""
+        """Consecutive reports that indicate queuing."""
         self._updated_at: float | None = None
         self._backoff_until = float("-inf")
         self._ignore_until = float("-inf")
-        """Until this time, reports describe the past."""
+        """Reports are outdated until this time."""
         self._congestion_count = 0
         self._congested_at = float("-inf")
 
     def on_remb(self, bitrate: float, now: float) -> None:
-        """Note what the browser says that it can receive."""
+        """Record the browser's REMB estimate."""
         if self._remb is not None and bitrate < 0.97 * self._remb[0]:
             self._remb_fell = True
             self.needs_update = self.needs_update or bitrate < 0.9 * self.rate
         self._remb = (bitrate, now)
 
     def on_loss(self, ssrc: int, fraction: float, highest: int) -> None:
-        """Note the share of lost packets since the last report of a stream.
+        """Record a stream's loss fraction since its last report.
 
         The report ends at the extended sequence number `highest`.
         """
@@ -134,14 +132,14 @@ class BandwidthEstimator:
         self.needs_update = self.needs_update or fraction > _LOSS_SEVERE
 
     def on_rtt(self, seconds: float, now: float) -> None:
-        """Note a round trip."""
+        """Record a round trip."""
         self._rtts = [(rtt, at) for rtt, at in self._rtts[-40:] if now - at < _MIN_RTT_TTL_S]
         self._rtts.append((seconds, now))
         fastest = min(rtt for rtt, _ in self._rtts)
         self._queued = self._queued + 1 if seconds - fastest > _MAX_QUEUE_DELAY_S else 0
 
     def on_nack(self, packets: int) -> None:
-        """Note requests for lost packets. They are the first sign that a probe sends too much."""
+        """Record NACKs, the first sign that a probe is overshooting."""
         self._nacks += packets
         self.needs_update = self.needs_update or self._has_too_many_nacks
 
@@ -202,7 +200,7 @@ class BandwidthEstimator:
         return self.probe is not None and self._nacks > self._nack_limit
 
     def _losses(self, now: float) -> tuple[float, bool]:
-        """Return the recent share of lost packets, and whether chance explains it."""
+        """Return the recent loss rate, and whether chance explains it."""
         self._reported = [each for each in self._reported if now - each[0] < _REPORT_TTL_S]
         self._reported.append((now, self._lost, self._expected))
         self._lost = self._expected = 0.0

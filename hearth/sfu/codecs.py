@@ -1,5 +1,4 @@
-"""Video packets read without decoding: keyframes, and the numbers of VP8 (RFC 7741, RFC
-6184). Pure."""
+"""Parses video payload headers: keyframes and VP8 counters (RFC 7741, RFC 6184)."""
 
 from typing import NamedTuple
 
@@ -8,17 +7,17 @@ TL0_INDEX_MODULUS = 1 << 8
 
 
 class PayloadInfo(NamedTuple):
-    """Facts about the payload of one packet."""
+    """The parsed payload header of one packet."""
 
     keyframe: bool
     """Whether a keyframe begins here."""
     begins: bool
     """Whether a frame begins here."""
     picture_at: int = 0
-    """Position of VP8's picture ID, which has 15 bits, or 0."""
+    """Offset of VP8's 15-bit picture ID, or 0."""
     picture: int = 0
     level_at: int = 0
-    """Position of VP8's index of temporal layer 0, or 0."""
+    """Offset of VP8's TL0PICIDX, or 0."""
     level: int = 0
     width: int = 0
     height: int = 0
@@ -28,7 +27,7 @@ NO_INFO = PayloadInfo(False, False)
 
 
 def parse_vp8(payload: bytes) -> PayloadInfo:
-    """Read a VP8 payload. Truncated ones show nothing."""
+    """Parse a VP8 payload. Truncated ones yield an empty result."""
     size = len(payload)
     if size < 2:
         return NO_INFO
@@ -69,7 +68,7 @@ def parse_vp8(payload: bytes) -> PayloadInfo:
 
 
 def renumber_vp8(payload: bytes, info: PayloadInfo, picture: int, level: int) -> bytes:
-    """Return a VP8 payload with both numbers increased."""
+    """Return a VP8 payload with its picture ID and TL0PICIDX shifted."""
     result = bytearray(payload)
     if info.picture_at:
         number = (info.picture + picture) % PICTURE_ID_MODULUS

@@ -1,7 +1,7 @@
-"""The messages between the server and a voice process.
+"""The control protocol between the server and a voice process.
 
-Each message is a length of four bytes, and one of `ControlRequest` or `ControlEvent` as
-MessagePack. The socket is an unnamed pair, so nobody else can open it.
+Each message is a four-byte length and a MessagePack `ControlRequest` or `ControlEvent`. It runs
+over a socketpair, so no other process can connect.
 """
 
 from asyncio import StreamReader
@@ -18,7 +18,7 @@ from hearth.core.voice.ports import (
 )
 
 MAX_MESSAGE_BYTES = 1 << 20
-"""Maximum length of a message. The longest real one answers an offer of 64 KiB."""
+"""Maximum message length. The longest real one is the answer to a 64 KiB offer."""
 
 MAX_HANDOVER_BYTES = 8 + 4096
 """Length of the data that accompanies a TCP connection: its number, and the bytes read so far."""
@@ -28,11 +28,11 @@ class _Message(Struct, frozen=True, array_like=True):
     pass
 
 
-# Orders of the server
+# Requests from the server
 
 
 class Begin(_Message, frozen=True, tag="Begin"):
-    """The first order: the settings, and the level of the log."""
+    """The first request: settings and log level."""
 
     settings: MediaSettings
     level: int
@@ -56,7 +56,7 @@ class Allow(_Message, frozen=True, tag="Allow"):
 
 
 class Expect(_Message, frozen=True, tag="Expect"):
-    """See `Media.expect`. Answered by `Answer`."""
+    """Expect a bot's IP discovery. Has a response."""
 
     peer: int
     ask: int
@@ -64,7 +64,7 @@ class Expect(_Message, frozen=True, tag="Expect"):
 
 
 class Select(_Message, frozen=True, tag="Select"):
-    """See `Media.select`. Answered by `Answer`."""
+    """Select a bot's encryption mode. Has a response."""
 
     peer: int
     ask: int
@@ -72,7 +72,7 @@ class Select(_Message, frozen=True, tag="Select"):
 
 
 class Offer(_Message, frozen=True, tag="Offer"):
-    """See `MediaPeer.offer`. Answered by `Answer`."""
+    """See `MediaPeer.offer`. Has a response."""
 
     peer: int
     ask: int
@@ -102,7 +102,7 @@ class Leave(_Message, frozen=True, tag="Leave"):
 
 
 class Check(_Message, frozen=True, tag="Check"):
-    """See `Media.check`. Answered by `Answer`. It concerns no peer."""
+    """Get the routes for a connection test. Has a response, and is not tied to a peer."""
 
     ask: int
     peer: int = 0
@@ -111,11 +111,11 @@ class Check(_Message, frozen=True, tag="Check"):
 ControlRequest = Begin | Join | Allow | Expect | Select | Offer | Label | Want | Leave | Check
 
 
-# Words of the voice process
+# Events from the voice process
 
 
 class Answer(_Message, frozen=True, tag="Answer"):
-    """The answer to an order, or one sentence that says why it failed."""
+    """The result of a request, or an error message."""
 
     ask: int
     text: str = ""
@@ -170,7 +170,7 @@ class Parted(_Message, frozen=True, tag="Parted"):
 
 
 class Pulse(_Message, frozen=True, tag="Pulse"):
-    """The state of the process, sent each second. The first one says that it is ready."""
+    """Process statistics, sent every second. The first one signals readiness."""
 
     rooms: int
     peers: int
@@ -187,7 +187,7 @@ EVENT_DECODER: Decoder[ControlEvent] = Decoder(ControlEvent)
 
 
 def encode_message(message: ControlRequest | ControlEvent) -> bytes:
-    """Return a message with its length."""
+    """Encode a length-prefixed message."""
     encoded = _encoder.encode(message)
     return len(encoded).to_bytes(4, "big") + encoded
 

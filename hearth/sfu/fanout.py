@@ -1,9 +1,9 @@
-"""Fan-out: one packet is encrypted for many viewers and sent by one system call.
+"""Fan-out: encrypts one packet for many viewers and sends it in one system call.
 
-This is the hot path of the media server: in a room of 30 people who all talk, 43,500 packets leave
-each second. The work for each viewer is done in C, by loops over lists that exist already:
-`bytes.join` writes the packets, `map` encrypts them, and `sendmmsg` sends them. Never add Python
-code that runs for each viewer and packet. Statistics and decisions belong to the caller.
+This is the media server's hot path: a room with 30 active speakers sends 43,500 packets per second.
+All per-viewer work runs in C, over prebuilt lists: `bytes.join` assembles the packets, `map`
+encrypts them, and `sendmmsg` sends them. Never add Python code that runs per viewer and packet.
+Statistics and routing decisions belong in the caller.
 """
 
 import socket
@@ -18,10 +18,10 @@ from hearth.sfu.transport.aiortc_internals import SrtpSession, ffi, srtp_protect
 from hearth.sfu.transport.udp import SocketAddress
 
 MAX_TARGETS = 32
-"""Maximum viewers of one fan. Their packets fit in the processor's fastest cache."""
+"""Maximum viewers per fanout, so their packets fit in the L1 cache."""
 
 _TRAILER = 32
-"""Free bytes behind each packet, for the authentication tag."""
+"""Space reserved after each packet for the authentication tag."""
 
 _ALIGN = 16
 _MAX_STRIDE = 1536
@@ -62,7 +62,7 @@ def pack_sockaddr(address: SocketAddress) -> bytes:
 
 
 class SockaddrBuffer:
-    """A viewer's address, in memory that fans point to. It can change without a new fan."""
+    """A viewer's address, in memory that fanouts point to. It can change without a new fanout."""
 
     def __init__(self) -> None:
         self.name: Any = _ffi.new("char[28]")
@@ -76,7 +76,7 @@ class SockaddrBuffer:
 
 
 class FanoutTarget(NamedTuple):
-    """One viewer of a fan."""
+    """One viewer of a fanout."""
 
     srtp: SrtpSession
     template: bytes
@@ -84,7 +84,7 @@ class FanoutTarget(NamedTuple):
 
 
 class BatchSender:
-    """The socket and the memory that all fans of one media server use in turn."""
+    """The socket and buffers shared by all of a media server's fanouts."""
 
     def __init__(self, descriptor: int) -> None:
         self.descriptor = descriptor
@@ -112,7 +112,7 @@ class BatchSender:
         return cached
 
     def build_fanouts(self, targets: Sequence[FanoutTarget]) -> list["Fanout"]:
-        """Return as many fans as the targets need."""
+        """Return as many fanouts as the targets need."""
         return [
             Fanout(self, targets[start : start + MAX_TARGETS])
             for start in range(0, len(targets), MAX_TARGETS)
@@ -126,8 +126,7 @@ class BatchSender:
         self.length_bytes[:] = cached
 
     def set_parts(self, stride: int, length: int) -> None:
-        """Tell the kernel that every packet has `length` bytes, and begins `stride` bytes after
-        the last."""
+        """Describe the packets to the kernel: `length` bytes each, `stride` bytes apart."""
         cached = self._parts.get((stride, length))
         if cached is None:
             start = int(ffi.cast("uintptr_t", self._arena))
@@ -160,9 +159,9 @@ class Fanout:
             header.msg_iovlen = 1
 
     def send(self, head: bytes, tail: bytes) -> int:
-        """Send head + template + tail to every target, and return how many packets left.
+        """Send head + template + tail to every target; return how many packets were sent.
 
-        `head` has 8 bytes.
+        `head` is 8 bytes long.
         """
         sender = self._sender
         count = self._count
@@ -186,7 +185,7 @@ class Fanout:
         return count
 
     def _send_remaining(self, accepted: int) -> int:
-        """Continue after the kernel refused a datagram. Do not wait if the socket is full."""
+        """Continue after the kernel rejected a datagram. Do not wait if the socket is full."""
         sender = self._sender
         sender.dropped += 1
         sent, index = accepted, accepted + 1
@@ -207,7 +206,7 @@ class Fanout:
         return sent
 
     def _send_individually(self, head: bytes, tail: bytes) -> int:
-        """Send to each target alone, because libsrtp refused one of them.
+        """Send to each target alone, because libsrtp rejected one of them.
 
         Packets that are encrypted already are encrypted again, which libsrtp allows.
         """
@@ -230,7 +229,7 @@ def protect_packet(
     packet: bytes,
     protect: Callable[[Any, Any, Any], int] = srtp_protect,
 ) -> bytes | None:
-    """Return one encrypted packet, or None if libsrtp refuses. `protect` is for RTP or RTCP."""
+    """Encrypt one packet; return None if libsrtp fails. `protect` selects RTP or RTCP."""
     length = len(packet)
     if length + _TRAILER > _MAX_STRIDE:
         return None

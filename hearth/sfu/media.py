@@ -1,4 +1,4 @@
-"""The complete media server for browsers and bots, in the server's own process."""
+"""The in-process media server for browsers and bots."""
 
 import asyncio
 import math
@@ -33,25 +33,20 @@ class InProcessMedia:
         self._lag = LoopLagMonitor()
 
     def join(self, room_id: int, user_id: int, permissions: MediaPermissions) -> MediaPeer:
-        """See the port."""
         return self.sfu.join(room_id, user_id, permissions)
 
     async def expect_bot(self, peer: MediaPeer, ip: str) -> None:
-        """See the port."""
         self.bots.expect(cast(Peer, peer), ip)
 
     async def select_mode(self, peer: MediaPeer, mode: str) -> bytes:
-        """See the port."""
         if mode not in ENCRYPTION_MODES:
             raise ValueError("There is no such mode.")
         return self.bots.select(cast(Peer, peer), mode)
 
     def accept_tcp(self, on_close: Callable[[], None]) -> asyncio.Protocol | None:
-        """See the port."""
         return self.sfu.accept_tcp(on_close)
 
     async def probe_routes(self) -> Sequence[MediaRoute]:
-        """See the port. The first call loads the WebRTC libraries."""
         server = await self.sfu.load_webrtc()
         name = server.ice.probe_credentials(self.sfu.now())
         return [
@@ -60,7 +55,7 @@ class InProcessMedia:
         ]
 
     def health(self) -> Sequence[MediaHealth]:
-        """See the port. All values except the rooms are those of the whole process."""
+        """Return statistics. All but the room count cover the whole process."""
         rooms = self.sfu.rooms.values()
         return [
             MediaHealth(
@@ -77,7 +72,6 @@ class InProcessMedia:
         ]
 
     async def close(self) -> None:
-        """See the port."""
         self._lag.close()
         self.sfu.close()
 

@@ -1,4 +1,4 @@
-"""Sequence numbers and timestamps of forwarded packets. Pure."""
+"""Rewrites the sequence numbers and timestamps of forwarded packets. Sans-I/O."""
 
 from hearth.sfu.rtp import SEQUENCE_MODULUS, TIMESTAMP_MODULUS
 
@@ -35,9 +35,9 @@ def choose_offset(last: int | None, next_sequence: int) -> int:
 class SequenceRewriter:
     """Renumbers one published stream.
 
-    The numbers continue if the publisher starts again from others. Timestamps follow the clock of
-    the room, so that a slot can change from one stream to another without a jump.
-    After a pause, a packet that is more than `max_misorder` numbers behind is a new start.
+    Numbering stays continuous if the publisher resets its own. Timestamps follow the room's clock,
+    so a slot can switch streams without a jump. After a pause, a packet more than `max_misorder`
+    behind counts as a reset.
     """
 
     def __init__(self, clock: int, max_misorder: int = 100) -> None:

@@ -1,7 +1,7 @@
-"""Voice in processes of its own: rooms are distributed among them, and a crashed one is restarted.
+"""A pool of voice processes: rooms are spread across them, and crashed ones restart.
 
-This is the second implementation of `Media`; the first is `hearth.sfu.media`. No room is in this
-process. The UDP socket of each process stays open here, so its port stays the same after a restart.
+This is the out-of-process alternative to `hearth.sfu.media`. The parent hosts no rooms, but keeps
+each child's UDP socket open, so ports survive restarts.
 """
 
 import asyncio
@@ -37,7 +37,7 @@ from hearth.sfu.transport.tcp_handover import HandoverTarget, TcpHandover
 logger = logging.getLogger(__name__)
 
 MIN_UPTIME_S = 10.0
-"""A process that ran this long is restarted at once, any other after a pause."""
+"""A process that ran this long restarts immediately; others restart after a delay."""
 
 MIN_RESTART_DELAY_S, MAX_RESTART_DELAY_S = 0.25, 10.0
 STOP_TIMEOUT_S = 3.0
@@ -45,10 +45,10 @@ STOP_TIMEOUT_S = 3.0
 
 WATCHDOG_INTERVAL_S = 1.0
 STARTUP_TIMEOUT_TICKS, HANG_TIMEOUT_TICKS = 60, 15
-"""Seconds without a message after which a process is killed: while it starts, and later."""
+"""Seconds of silence before a process is killed: during startup, and afterward."""
 
 MAX_UNSENT_BYTES = 16 << 20
-"""Maximum bytes of orders that a process has not read. With more, it is killed."""
+"""A process is killed if its unread requests exceed this many bytes."""
 
 CLOSED_MESSAGE = "The connection is closed."
 
@@ -77,27 +77,24 @@ class RemotePeer:
 
     @property
     def room_id(self) -> int:
-        """See the port."""
         return self._room_id
 
     @property
     def user_id(self) -> int:
-        """See the port."""
         return self._user_id
 
     @property
     def ssrc(self) -> int:
-        """See the port. The SSRC is chosen here, so nobody waits for the other process."""
+        """The SSRC, which is chosen here to avoid waiting for the voice process."""
         return self._ssrc
 
     @property
     def port(self) -> int:
-        """See the port."""
         return self.process.port
 
     @property
     def streams(self) -> Sequence[PublishedStream]:
-        """See the port. Streams that it may not publish are inactive."""
+        """The peer's streams. Those it may not publish are inactive."""
         return [
             stream._replace(active=stream.active and self._permits(stream))
             for stream in self.reported_streams
@@ -113,18 +110,16 @@ class RemotePeer:
         )
 
     def set_permissions(self, permissions: MediaPermissions) -> None:
-        """See the port. The change takes effect when the order arrives."""
+        """Set permissions, effective once the voice process receives the request."""
         self._permissions = permissions
         self._send(control.Allow(self.number, permissions))
 
     def close(self) -> None:
-        """See the port."""
         self._send(control.Leave(self.number))
         self.closed = True
         self.process.peers.pop(self.number, None)
 
     async def offer(self, sdp: str) -> str:
-        """See the port."""
         if self.closed:
             raise ValueError(CLOSED_MESSAGE)
         response = await self.process.request(
@@ -133,13 +128,12 @@ class RemotePeer:
         return response.text
 
     def label_streams(self, kinds: Mapping[str, MediaKind]) -> None:
-        """See the port."""
         self._send(control.Label(self.number, dict(kinds)))
 
     def set_subscriptions(
         self, others: int, wanted: Mapping[int, int], pixels: Mapping[int, int]
     ) -> None:
-        """See the port. Numbers that cannot be an SSRC are left out."""
+        """Set subscriptions, skipping invalid SSRCs."""
         self._send(
             control.Want(self.number, _clamp(others), _valid_ssrcs(wanted), _valid_ssrcs(pixels))
         )
@@ -158,7 +152,7 @@ def _valid_ssrcs(numbers: Mapping[int, int]) -> dict[int, int]:
 
 
 class MediaProcess:
-    """One voice process, with all its restarts."""
+    """One voice process, across restarts."""
 
     def __init__(
         self, index: int, udp: socket.socket, begin: control.Begin, listener: MediaListener
@@ -181,17 +175,17 @@ class MediaProcess:
         self._handover_socket: socket.socket | None = None
         self._writer: asyncio.StreamWriter | None = None
         self._waiting: list[bytes] = []
-        """Orders for a process that is still starting."""
+        """Requests queued while the process starts."""
         self._silent_ticks = 0
         self._timeout_ticks = STARTUP_TIMEOUT_TICKS
         self._kill: Callable[[], None] = lambda: None
         self._running: asyncio.Task[None] | None = None
         self._closing = False
 
-    # Orders
+    # Requests
 
     def send(self, request: control.ControlRequest) -> None:
-        """Send an order, and start the process if necessary. Raises UnicodeEncodeError."""
+        """Send a request, starting the process if necessary. Raises UnicodeEncodeError."""
         if self._closing:
             return
         data = control.encode_message(request)
@@ -203,7 +197,7 @@ class MediaProcess:
             self._writer.write(data)
 
     async def request(self, request: Callable[[int], control.ControlRequest]) -> control.Answer:
-        """Send an order and return its answer. Raises ValueError with one sentence."""
+        """Send a request and return its response. Raises ValueError with the reason."""
         number = next(self._request_ids)
         response: asyncio.Future[control.Answer] = self._loop.create_future()
         self._pending[number] = response
@@ -216,20 +210,19 @@ class MediaProcess:
             self._pending.pop(number, None)
 
     def hand_over(self, descriptor: int, data: bytes, on_close: Callable[[], None]) -> bool:
-        """Hand a TCP connection over, and return whether that worked. `on_close` is called when it
-        ends."""
+        """Hand over a TCP connection; return whether it worked. `on_close` runs when it ends."""
         if self._handover_socket is None:
             return False
         number = next(self._handover_ids)
         try:
             socket.send_fds(self._handover_socket, [number.to_bytes(8, "big"), data], [descriptor])
-        except OSError as error:  # It has many to take already, or is just ending.
+        except OSError as error:  # The process is backlogged or exiting.
             logger.info("connection not handed over process=%d reason=%s", self.index, error)
             return False
         self._handed_over[number] = on_close
         return True
 
-    # Start and end
+    # Lifecycle
 
     async def _run(self) -> None:
         wait = MIN_RESTART_DELAY_S
@@ -311,10 +304,10 @@ class MediaProcess:
         logger.info("voice process started process=%d pid=%d", self.index, process.pid)
 
     async def _watchdog(self, writer: asyncio.StreamWriter) -> None:
-        """Kill a process that has become silent.
+        """Kill an unresponsive process.
 
-        Turns of this event loop are counted, not seconds. If this process was suspended itself, it
-        does not blame the other one.
+        This counts ticks instead of elapsed time, so the child isn't blamed if the parent was
+        suspended.
         """
         while True:
             await asyncio.sleep(WATCHDOG_INTERVAL_S)
@@ -326,7 +319,7 @@ class MediaProcess:
                 return
 
     def _on_exit(self) -> None:
-        """Release everything that belonged to a process that ended, and tell the peers."""
+        """Clean up after a process has exited, and notify its peers."""
         self.pid = 0
         self.stats = control.Pulse(0, 0, 0.0, 0, 0)
         self._writer = self._handover_socket = None
@@ -344,7 +337,7 @@ class MediaProcess:
                 response.set_exception(ValueError(CLOSED_MESSAGE))
 
     async def close(self) -> None:
-        """Stop the process and accept no more orders."""
+        """Stop the process and reject further requests."""
         self._closing = True
         running, writer = self._running, self._writer
         if running is not None:
@@ -358,7 +351,7 @@ class MediaProcess:
                 await asyncio.wait(late)
         self._udp.close()
 
-    # Messages of the process
+    # Events from the process
 
     def _handle_event(self, event: control.ControlEvent) -> None:
         self._silent_ticks = 0
@@ -417,7 +410,7 @@ async def _wait_or_kill(process: Process, timeout_s: float) -> int:
 
 
 class MediaProcessPool:
-    """`Media` with one process for each socket. Each gets an equal share of the upload limit."""
+    """A media server with one process per socket. They split the upload limit equally."""
 
     def __init__(
         self, listener: MediaListener, udp: Sequence[socket.socket], settings: MediaSettings
@@ -433,7 +426,7 @@ class MediaProcessPool:
         self._numbers = count(1)
 
     def join(self, room_id: int, user_id: int, permissions: MediaPermissions) -> MediaPeer:
-        """See the port. The channel's ID decides on the process."""
+        """Create a peer in the process that the channel ID maps to."""
         process = self._processes[zlib.crc32(room_id.to_bytes(8, "big")) % len(self._processes)]
         peer = RemotePeer(process, next(self._numbers), room_id, user_id, permissions)
         process.peers[peer.number] = peer
@@ -441,8 +434,7 @@ class MediaProcessPool:
         return peer
 
     async def expect_bot(self, peer: MediaPeer, ip: str) -> None:
-        """See the port. Waiting for the answer ensures that the order arrives before the bot's
-        request."""
+        """Expect a bot, and wait until the process is ready for its discovery request."""
         remote = cast(RemotePeer, peer)
         if remote.closed:
             raise ValueError(CLOSED_MESSAGE)
@@ -451,7 +443,6 @@ class MediaProcessPool:
         )
 
     async def select_mode(self, peer: MediaPeer, mode: str) -> bytes:
-        """See the port."""
         remote = cast(RemotePeer, peer)
         if remote.closed:
             raise ValueError(CLOSED_MESSAGE)
@@ -461,7 +452,7 @@ class MediaProcessPool:
         return response.key
 
     def accept_tcp(self, on_close: Callable[[], None]) -> asyncio.Protocol | None:
-        """See the port. The first frame decides on the process."""
+        """Accept a TCP connection. Its first frame selects the process."""
         if not any(process.pid for process in self._processes):
             return None
 
@@ -474,7 +465,7 @@ class MediaProcessPool:
         return TcpHandover(find, on_close)
 
     async def probe_routes(self) -> Sequence[MediaRoute]:
-        """See the port. All processes are started. Those that do not answer have no routes."""
+        """Start all processes and return their routes, omitting unresponsive ones."""
         pending = [process.request(control.Check) for process in self._processes]
         responses = await asyncio.gather(*pending, return_exceptions=True)
         return [
@@ -485,7 +476,6 @@ class MediaProcessPool:
         ]
 
     def health(self) -> Sequence[MediaHealth]:
-        """See the port."""
         return [
             MediaHealth(
                 process=str(process.index),
@@ -502,10 +492,9 @@ class MediaProcessPool:
         ]
 
     async def close(self) -> None:
-        """See the port."""
         await asyncio.gather(*(process.close() for process in self._processes))
 
 
 def _ufrag_prefix(index: int) -> str:
-    """Return the prefix of the ICE usernames of a process."""
+    """Return a process's ICE username prefix."""
     return f"{index:02x}"

@@ -1,21 +1,21 @@
-"""Statistics of one received stream: losses, jitter, and the packets to ask for again."""
+"""Reception statistics for one stream: loss, jitter and packets to NACK."""
 
 from hearth.sfu.rtcp import ReportBlock
 from hearth.sfu.rtp import SEQUENCE_MODULUS
 
 MAX_MISSING = 256
-"""Maximum sequence numbers that are waited for. After a larger gap, counting starts again."""
+"""Maximum missing packets to track. A larger gap resets the tracking."""
 
 _MAX_NACKS = 6
 _REORDER_THRESHOLD = 2
-"""A packet is asked for after this many later ones. Before that it may only be late."""
+"""NACK a packet after this many later ones. Until then it may just be reordered."""
 
 _NACK_INTERVAL_S = 0.06
 _NACK_TIMEOUT_S = 1.0
 
 
 class ReceiveStats:
-    """The statistics of one SSRC. Pure."""
+    """The statistics of one SSRC. Sans-I/O."""
 
     def __init__(self, ssrc: int, clock: int, sequence: int) -> None:
         self.ssrc = ssrc
@@ -30,8 +30,7 @@ class ReceiveStats:
         self._transit: float | None = None
         self._sr: tuple[int, float] | None = None
         self._missing: dict[int, tuple[float, float, int]] = {}
-        """Extended number → when it was missed, when to ask next, and how often it was asked for.
-        """
+        """Extended sequence number → (time missed, next NACK time, NACK count)."""
 
     def count(self, sequence: int, timestamp: int, now: float) -> bool:
         """Count a packet, and return whether it is the newest."""
@@ -58,7 +57,7 @@ class ReceiveStats:
         return ahead > 0 or self.packets == 1
 
     def due_nacks(self, now: float) -> list[int]:
-        """Return the sequence numbers to ask for now."""
+        """Return the sequence numbers to NACK now."""
         if not self._missing:
             return []
         nacks: list[int] = []
@@ -76,7 +75,7 @@ class ReceiveStats:
         return behind < SEQUENCE_MODULUS // 2 and self.highest - behind in self._missing
 
     def on_sender_report(self, ntp: int, now: float) -> None:
-        """Note a report of the publisher."""
+        """Record a sender report."""
         self._sr = (ntp >> 16 & 0xFFFFFFFF, now)
 
     def report(self, now: float) -> ReportBlock:

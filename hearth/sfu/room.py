@@ -38,7 +38,7 @@ class RoomHost(Protocol):
 
     @property
     def port(self) -> int:
-        """The UDP port that media comes to."""
+        """The UDP media port."""
         ...
 
     def now(self) -> float:
@@ -63,11 +63,11 @@ class PeerConnection(Protocol):
     """MID → the track that the browser publishes in that section."""
 
     def offer(self, text: str) -> str:
-        """Return the answer to an offer. Raises ValueError with one sentence."""
+        """Return the SDP answer to an offer. Raises ValueError with the reason."""
         ...
 
     def tick(self, now: float) -> None:
-        """Do what is due. Called about every 50 ms."""
+        """Run due timers. Called about every 50 ms."""
         ...
 
     def close(self) -> None:
@@ -87,14 +87,14 @@ class Room:
         self._estimated_at = 0.0
 
     def invalidate_routes(self) -> None:
-        """Invalidate all receiver lists now, and assign slots again soon."""
+        """Invalidate all receiver lists now, and schedule a slot reassignment."""
         for peer in self.peers:
             for track in peer.tracks():
                 track.changed = True
         self.schedule_assignment()
 
     def schedule_assignment(self) -> None:
-        """Assign slots again after the current work. Unchanged slots keep their packets."""
+        """Schedule a slot reassignment. Unchanged slots keep receiving packets."""
         if self._assign_handle is None:
             self._assign_handle = asyncio.get_running_loop().call_soon(self.assign_slots)
 
@@ -118,7 +118,7 @@ class Room:
                 self.sfu.listener.on_demand(peer, wanted)
 
     def connect(self, slot: ReceiveSlot, track: AudioTrack | VideoTrack | None) -> None:
-        """Let a slot receive another track, or none, and tell the viewer."""
+        """Switch a slot to another track or to none, and notify the viewer."""
         listener, viewer = self.sfu.listener, slot.viewer.peer
         before, slot.track = slot.track, None
         if isinstance(before, AudioTrack | VideoTrack):
@@ -131,7 +131,7 @@ class Room:
         listener.on_slot_mapped(viewer, slot.mid, track.publisher.user_id, track.ssrc, track.kind)
 
     def tick(self, now: float) -> None:
-        """Do what is due. Called every `TICK_S`."""
+        """Run due timers. Called about every 50 ms."""
         for peer in list(self.peers):
             peer.tick(now)
         self._choose_speakers(now)
@@ -145,7 +145,7 @@ class Room:
             self.assign_slots()
 
     def _choose_speakers(self, now: float) -> None:
-        """Find out who speaks, and in large rooms who is loud enough to be heard."""
+        """Detect active speakers, and in large rooms pick the loudest to forward."""
         for peer in self.peers:
             microphone = peer.microphone
             peak, microphone.peak = microphone.peak, SILENCE
@@ -245,7 +245,7 @@ class Peer:
         return streams
 
     def bots(self) -> Sequence[BotTransport]:
-        """Return the ways to all bots that may hear it."""
+        """Return the transports of all bots that may hear it."""
         return [
             peer.bot
             for peer in self.room.peers
@@ -253,7 +253,7 @@ class Peer:
         ]
 
     def set_permissions(self, permissions: MediaPermissions) -> None:
-        """Change its rights, from the next packet on."""
+        """Change its permissions, from the next packet on."""
         self.permissions = permissions
         self.microphone.reset_receivers()
 
@@ -283,7 +283,7 @@ class Peer:
         self.microphone.forward(self.ssrc, sequence, timestamp, marker, payload, level, now)
 
     async def offer(self, sdp: str) -> str:
-        """Return the answer to a browser's offer. Raises ValueError with one sentence."""
+        """Return the SDP answer to an offer. Raises ValueError with the reason."""
         if self.webrtc is None and not self.closed:
             webrtc = await self.sfu.connect(self)
             self.webrtc = self.webrtc or webrtc
@@ -292,7 +292,7 @@ class Peer:
         return self.webrtc.offer(sdp)
 
     def label_streams(self, kinds: Mapping[str, MediaKind]) -> None:
-        """Say which video sections of its offer are screens, and tell the room about them."""
+        """Mark which video sections of the offer are screens, and notify the room."""
         for track in self.tracks():
             if isinstance(track, VideoTrack):
                 kind: MediaKind = "screen" if kinds.get(track.mid) == "screen" else "video"
@@ -304,17 +304,17 @@ class Peer:
     def set_subscriptions(
         self, others: int, wanted: Mapping[int, int], pixels: Mapping[int, int]
     ) -> None:
-        """Note what this viewer shows (opcode 15)."""
+        """Record what this viewer shows (opcode 15)."""
         self.default_quality, self.wanted, self.pixels = others, dict(wanted), dict(pixels)
         self.room.schedule_assignment()
 
     def started_speaking(self, track: AudioTrack, now: float) -> None:
-        """Tell the room at once that the microphone became loud."""
+        """Notify the room immediately that the microphone became active."""
         if track is self.microphone and self.bot is None and self.voice.update(track.peak, now):
             self.notify_speaking()
 
     def notify_speaking(self) -> None:
-        """Tell the room whether it speaks now."""
+        """Notify the room of the peer's speaking state."""
         flags = (
             MICROPHONE | (PRIORITY if self.permissions.priority else 0)
             if self.voice.speaking
@@ -323,7 +323,7 @@ class Peer:
         self.sfu.listener.on_speaking(self, flags)
 
     def tick(self, now: float) -> None:
-        """Do what is due. Called about every 50 ms."""
+        """Run due timers. Called about every 50 ms."""
         if self.bot is not None:
             self.bot.tick(now)
         if self.webrtc is not None:
@@ -333,7 +333,7 @@ class Peer:
                 track.tick(now)
 
     def close(self) -> None:
-        """Leave the room. It may be called again."""
+        """Leave the room. Idempotent."""
         if self.closed:
             return
         self.closed = True

@@ -1,4 +1,4 @@
-"""Reading and writing of RTCP (RFC 3550, 4585, 5104)."""
+"""Parses and builds RTCP packets (RFC 3550, 4585, 5104)."""
 
 import struct
 from typing import NamedTuple
@@ -8,7 +8,7 @@ _NACK, _TRANSPORT_CC = 1, 15
 _PLI, _FIR, _APPLICATION = 1, 4, 15
 
 MAX_NACKED = 100
-"""Maximum sequence numbers that are read from one datagram's requests."""
+"""Maximum NACKed sequence numbers parsed per datagram."""
 
 _NTP_UNIX_OFFSET = 2208988800
 _HEADER = struct.Struct(">BBH")
@@ -16,11 +16,11 @@ _BLOCK = struct.Struct(">IIIIII")
 
 
 class ReceiverReport(NamedTuple):
-    """How a receiver gets one of our streams."""
+    """A receiver's report block for one of our streams."""
 
     ssrc: int
     fraction: float
-    """The share of packets lost since its last report, from 0 to 1."""
+    """The fraction of packets lost since its last report, from 0 to 1."""
     highest: int
     """The extended sequence number of the newest packet that arrived."""
     jitter: int
@@ -66,7 +66,7 @@ RtcpMessage = ReceiverReport | SenderReport | Nack | KeyframeRequest | Remb | By
 
 
 def parse(data: bytes) -> list[RtcpMessage]:
-    """Return the facts of a compound packet, up to its first malformed part."""
+    """Parse a compound packet up to its first malformed part."""
     messages: list[RtcpMessage] = []
     offset = 0
     nacked = 0
@@ -126,12 +126,12 @@ def parse(data: bytes) -> list[RtcpMessage]:
 
 
 def ntp(wall: float) -> int:
-    """Return epoch seconds in the 64-bit form of NTP."""
+    """Convert epoch seconds to a 64-bit NTP timestamp."""
     return int((wall + _NTP_UNIX_OFFSET) * (1 << 32)) & 0xFFFFFFFFFFFFFFFF
 
 
 def round_trip_s(report: ReceiverReport, wall: float) -> float:
-    """Return the seconds between our sender report and the report that answers it."""
+    """Return the round-trip time implied by a receiver report, in seconds."""
     middle = ntp(wall) >> 16 & 0xFFFFFFFF
     rtt = (middle - report.last_sr - report.delay) & 0xFFFFFFFF
     return rtt / 65536 if rtt < 1 << 31 else 0.0
@@ -142,13 +142,13 @@ def _packet(count: int, kind: int, body: bytes) -> bytes:
 
 
 def sender_report(ssrc: int, wall: float, timestamp: int, packets: int, octets: int) -> bytes:
-    """Return a sender report: what was sent so far, and the timestamp of now."""
+    """Build a sender report with the totals so far and the current timestamp."""
     counts = packets & 0xFFFFFFFF, octets & 0xFFFFFFFF
     return _packet(0, SR, struct.pack(">IQIII", ssrc, ntp(wall), timestamp, *counts))
 
 
 class ReportBlock(NamedTuple):
-    """How one of the other side's streams arrives here."""
+    """Our report block for one of the remote streams."""
 
     ssrc: int
     fraction: int
@@ -177,7 +177,7 @@ def receiver_report(ssrc: int, blocks: list[ReportBlock]) -> bytes:
 
 
 def nack(ssrc: int, media: int, sequences: list[int]) -> bytes:
-    """Return a request for lost packets. `sequences` are sorted."""
+    """Build a NACK. `sequences` must be sorted."""
     body = struct.pack(">II", ssrc, media)
     offset = 0
     while offset < len(sequences):
@@ -191,10 +191,10 @@ def nack(ssrc: int, media: int, sequences: list[int]) -> bytes:
 
 
 def pli(ssrc: int, media: int) -> bytes:
-    """Return a request for a keyframe."""
+    """Build a keyframe request."""
     return _packet(_PLI, PSFB, struct.pack(">II", ssrc, media))
 
 
 def transport_feedback(ssrc: int, media: int, body: bytes) -> bytes:
-    """Return a report of arrival times. See `twcc` for the body."""
+    """Build transport-wide feedback. See `twcc` for the body."""
     return _packet(_TRANSPORT_CC, RTPFB, struct.pack(">II", ssrc, media) + body)

@@ -1,4 +1,4 @@
-"""Reading and writing of RTP headers (RFC 3550, 8285)."""
+"""Parses and builds RTP headers (RFC 3550, 8285)."""
 
 import struct
 from typing import NamedTuple
@@ -8,7 +8,7 @@ _EXTENSIONS = struct.Struct(">HH")
 _ONE_BYTE, _TWO_BYTES = 0xBEDE, 0x1000
 
 MAX_PACKET_BYTES = 1400
-"""Maximum bytes of a received RTP packet. Its forwarded copies fit every network."""
+"""Maximum size of a received RTP packet, so forwarded copies fit any network's MTU."""
 
 SEQUENCE_MODULUS = 1 << 16
 TIMESTAMP_MODULUS = 1 << 32
@@ -30,7 +30,7 @@ def is_newer(a: int, b: int, modulus: int = SEQUENCE_MODULUS) -> bool:
 
 
 class RtpPacket(NamedTuple):
-    """The header of a packet, and where its parts are."""
+    """A parsed header, with the offsets of the packet's parts."""
 
     marker: bool
     payload_type: int
@@ -117,9 +117,9 @@ def read_extension(data: memoryview | bytes, packet: RtpPacket, id: int | None) 
 
 
 class PacketLayout(NamedTuple):
-    """The form of a viewer's packets in one section.
+    """The packet layout for a viewer's media section.
 
-    Two viewers with the same layout get packets that differ only in the template.
+    Viewers with the same layout get packets that differ only in the template.
     """
 
     payload_type: int
@@ -145,7 +145,7 @@ def build_template(ssrc: int, mid_id: int | None, mid: str, tail_bytes: int) -> 
         block = bytes([mid_id << 4 | len(value) - 1]) + value
     block += bytes(-(len(block) + tail_bytes) % 4)
     if not block and not tail_bytes:
-        # The first byte of the header promises extensions.
+        # The header's extension bit is always set.
         return struct.pack(">IHH", ssrc, _ONE_BYTE, 0)
     return struct.pack(">IHH", ssrc, _ONE_BYTE, (len(block) + tail_bytes) // 4) + block
 

@@ -1,5 +1,4 @@
-"""Reading of a browser's offer, which is untrusted, and writing of the answer (RFC 8829, 8843,
-8853)."""
+"""Parses a browser's untrusted SDP offer and builds the answer (RFC 8829, 8843, 8853)."""
 
 import re
 from collections.abc import Container, Mapping, Sequence
@@ -30,7 +29,7 @@ class Codec(NamedTuple):
     name: str
     payload_type: int
     rtx: int | None
-    """The payload type of packets that are sent again."""
+    """The RTX payload type."""
 
 
 class MediaSection(NamedTuple):
@@ -53,7 +52,7 @@ class MediaSection(NamedTuple):
     """Simulcast layers in the order of the offer."""
     ssrcs: tuple[int, ...]
     repairs: Mapping[int, int]
-    """SSRC of packets sent again → the SSRC that they repair."""
+    """RTX SSRC → the SSRC that it repairs."""
 
 
 class SdpOffer(NamedTuple):
@@ -81,7 +80,7 @@ class IceCandidate(NamedTuple):
 
 
 def parse(text: str) -> SdpOffer:
-    """Read an offer. Raises ValueError with one sentence."""
+    """Parse an offer. Raises ValueError with the reason."""
     if len(text) > MAX_OFFER_BYTES:
         raise ValueError("The offer is too long.")
     lines = text.replace("\r\n", "\n").split("\n")
@@ -248,10 +247,10 @@ def build_answer(
     version: int,
     stereo: Container[str] = (),
 ) -> str:
-    """Return the answer to an offer.
+    """Build the answer to an offer.
 
-    The server sends media in a section that receives and has its MID in `ssrcs`. It asks the
-    browser for stereo sound in the sections whose MID is in `stereo`.
+    The server sends media in receiving sections whose MID is in `ssrcs`, and requests stereo audio
+    in those whose MID is in `stereo`.
     """
     host, port = candidates[0].host, candidates[0].port
     family = "IP6" if ":" in host else "IP4"
@@ -301,8 +300,7 @@ def _formats(section: MediaSection) -> str:
 def _candidate_lines(candidates: Sequence[IceCandidate]) -> list[str]:
     lines: list[str] = []
     for number, each in enumerate(candidates):
-        # Direct ways come before relays, UDP before TCP, and otherwise the order of the list
-        # counts.
+        # Prefer direct routes to relays, then UDP to TCP, then list order.
         priority = (126 << 24) + ((65535 - number - (32768 if each.protocol == "tcp" else 0)) << 8)
         kind = " tcptype passive" if each.protocol == "tcp" else ""
         lines.append(

@@ -24,7 +24,7 @@ logger = logging.getLogger(__name__)
 TICK_INTERVAL_S = 0.05
 
 MAX_ACTIVE_SPEAKERS = 8
-"""How many people are heard at once in a large room."""
+"""How many users are heard at once in a large room."""
 
 _STUN_TIMEOUT_S = 1.0
 """How long the first browser waits for the public address."""
@@ -44,11 +44,11 @@ class Sfu:
         self.viewer_bits = self.upload_bits = math.inf
         """Maximum bits/s of video to one viewer, and to all together."""
         self.tcp_port = 0
-        """The TCP port that takes media too, or 0."""
+        """The TCP port that also accepts media, or 0."""
         self.name = ""
-        """The prefix of the ICE usernames of its browsers."""
+        """The prefix for its ICE usernames."""
         self.stun = ""
-        """`HOST:PORT` of a STUN server that tells the public address, or nothing."""
+        """`HOST:PORT` of a STUN server for public address discovery, or empty."""
         self._loop = asyncio.get_running_loop()
         self._host = ""
         self._timer: asyncio.TimerHandle | None = None
@@ -96,13 +96,13 @@ class Sfu:
         return WebRtcTransport(server, peer)
 
     def _set_candidates(self, public: tuple[str, int] | None) -> None:
-        """Tell browsers where the server is. `public` is the address that a STUN server sees."""
+        """Set the advertised addresses. `public` is the one that a STUN server sees."""
         from hearth.sfu.sdp import IceCandidate
 
         assert self.webrtc is not None
         udp = [(host, self.port) for host in self.hosts or (self._host,)]
         if public is not None:
-            # A router may use another port outside, or forward the same one.
+            # A NAT may map to a different external port, or forward the same one.
             udp = [public, (public[0], self.port), *udp]
         candidates: dict[IceCandidate, None] = {}
         for host, port in udp:
@@ -125,7 +125,7 @@ class Sfu:
         return TcpMediaConnection(self.webrtc, on_close, first)
 
     def close(self) -> None:
-        """Disconnect every peer and close the socket. It may be called again."""
+        """Disconnect every peer and close the socket. Idempotent."""
         for room in list(self.rooms.values()):
             for peer in list(room.peers):
                 peer.close()

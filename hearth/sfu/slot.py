@@ -31,20 +31,20 @@ class Viewer(Protocol):
 
     @property
     def can_hear(self) -> bool:
-        """Whether it may receive sound."""
+        """Whether it may receive audio."""
         ...
 
     @property
     def batched(self) -> bool:
-        """Whether one system call can send to it and to others."""
+        """Whether its packets can be batched with others in one system call."""
         ...
 
     def target(self, template: bytes) -> FanoutTarget:
-        """Return it as a target of a fan."""
+        """Return it as a target of a fanout."""
         ...
 
     def send(self, packet: bytes) -> bool:
-        """Encrypt one RTP packet and send it. Return whether the packet left."""
+        """Encrypt and send one RTP packet. Return whether it was sent."""
         ...
 
 
@@ -53,11 +53,11 @@ class Track(Protocol):
 
     @property
     def kind(self) -> MediaKind:
-        """Whether it is sound, a camera or a screen."""
+        """Whether it is audio, a camera or a screen."""
         ...
 
     def reset_receivers(self) -> None:
-        """Choose its receivers again at its next packet."""
+        """Recompute its receivers on the next packet."""
         ...
 
     def drop(self, slot: ReceiveSlot) -> None:
@@ -81,9 +81,9 @@ class ReceiveSlot:
         self.mid = mid
         self.ssrc = ssrc
         self.rtx = rtx
-        """The SSRC of packets that are sent again."""
+        """The RTX SSRC."""
         self.codecs: dict[str, tuple[int, int | None]] = {}
-        """Codec name → its payload type, and that of packets sent again."""
+        """Codec name → (payload type, RTX payload type)."""
         self.mid_id: int | None = None
         self.tail_id: int | None = None
         """IDs of the header extensions: MID, and the one that changes with each packet."""
@@ -94,7 +94,7 @@ class ReceiveSlot:
         """The newest sequence number that was sent before the last pause."""
         self.timestamp_offset = 0
         self.loss = (0.0, float("-inf"))
-        """The share of packets that the viewer lost, and when it said so."""
+        """The viewer's loss fraction, and when it was reported."""
         self._packets = 0
         self._octets = 0
         self._source: PacketCounter | None = None
@@ -112,7 +112,7 @@ class ReceiveSlot:
         )
 
     def layout(self, codec: str, tail_bytes: int, tag_bytes: int) -> PacketLayout | None:
-        """Return the form of its packets, or None if the viewer does not know the codec."""
+        """Return its packet layout, or None if the viewer doesn't support the codec."""
         found = self.codecs.get(codec)
         if found is None:
             return None

@@ -15,7 +15,7 @@ _VIDEO_RATE = (1500.0, 1_500_000.0)
 
 
 class TokenBucket:
-    """A rate limit for packets and bytes. It holds the tokens of one second."""
+    """A token bucket for packets and bytes, with a one-second burst."""
 
     def __init__(self, packets_s: float, octets_s: float) -> None:
         self._rates = (packets_s, octets_s)
@@ -50,10 +50,10 @@ class RtpSource:
         self.track = track
         self.layer = layer
         self.is_rtx = is_rtx
-        """Whether it carries only packets that were sent before with another SSRC."""
+        """Whether it is an RTX stream."""
         self.reception = reception
         self.sends_nacks = layer is not None and not is_rtx
-        """Whether the server asks for its missing packets."""
+        """Whether the server NACKs its missing packets."""
         self.limit = TokenBucket(*(_AUDIO_RATE if layer is None else _VIDEO_RATE))
 
 
@@ -64,10 +64,10 @@ def bind_source(
     data: memoryview,
     packet: rtp.RtpPacket,
 ) -> RtpSource | None:
-    """Return the source that a new SSRC becomes with its first packet.
+    """Resolve a new SSRC to a source from its first packet.
 
-    The packet's MID and RID decide, or else the SSRCs that the offer names. Return None if the
-    packet belongs to no section. Sections and tracks are found by MID, extension IDs by URI.
+    Uses the packet's MID and RID, falling back to the SSRCs in the offer. Returns None if no
+    section matches. Sections and tracks are keyed by MID, extension IDs by URI.
     """
     mid = _text(rtp.read_extension(data, packet, extension_ids.get(rtp.MID)))
     section = sections.get(mid) if mid is not None else None

@@ -1,19 +1,19 @@
-"""Voice activity, and the loudest people in a large room (levels of RFC 6464). Pure."""
+"""Voice activity detection and loudest-speaker selection (RFC 6464 levels). Sans-I/O."""
 
 from collections.abc import Hashable, Iterable
 from typing import TypeVar
 
 SPEECH_LEVEL = 50
-"""The level of speech, in -dBov. Breath and fans are quieter."""
+"""The speech threshold, in -dBov. Breathing and fan noise are quieter."""
 
 _HANGOVER_S = 0.35
-"""A shorter pause belongs to the sentence."""
+"""Shorter pauses still count as speech."""
 
 _DECAY = 0.8
-"""The share of the loudness that is kept with each look, every 50 ms."""
+"""The loudness smoothing factor per 50 ms tick."""
 
 _HYSTERESIS_DB = 6.0
-"""How many dB louder somebody must be to replace another person."""
+"""How many dB louder a user must be to replace another user."""
 
 Key = TypeVar("Key", bound=Hashable)
 
@@ -30,7 +30,7 @@ class VoiceActivity:
     def update(self, peak: int, now: float) -> bool:
         """Update the state, and return whether `speaking` changed.
 
-        `peak` is the loudest level since the last look, or 127 if nothing arrived.
+        `peak` is the loudest level since the last tick, or 127 if nothing arrived.
         """
         self.score = max(127.0 - peak, self.score * _DECAY)
         if peak <= SPEECH_LEVEL:
@@ -44,8 +44,7 @@ class VoiceActivity:
 def select_loudest(
     voices: Iterable[tuple[Key, VoiceActivity]], limit: int, before: set[Key]
 ) -> set[Key]:
-    """Return the `limit` people who are heard. Somebody clearly louder replaces one of those
-    `before`."""
+    """Pick `limit` speakers. Only a clearly louder user displaces one from `before`."""
 
     def rank(entry: tuple[Key, VoiceActivity]) -> tuple[float, float]:
         key, voice = entry

@@ -1,6 +1,6 @@
-"""Reports of when packets arrived. A browser derives its upload bandwidth from them.
+"""Transport-wide congestion control feedback, for browsers' uplink estimates.
 
-(draft-holmer-rmcat-transport-wide-cc-extensions-01)
+See draft-holmer-rmcat-transport-wide-cc-extensions-01.
 """
 
 import struct
@@ -16,7 +16,7 @@ _REFERENCE_TICKS = 256
 
 
 class TwccRecorder:
-    """The arrivals since the last report. Pure."""
+    """Packet arrivals since the last report. Sans-I/O."""
 
     def __init__(self) -> None:
         self._seen: dict[int, float] = {}
@@ -24,11 +24,11 @@ class TwccRecorder:
         self._count = 0
 
     def add(self, sequence: int, now: float) -> None:
-        """Note the arrival of a packet by its transport-wide number."""
+        """Record the arrival of a packet by its transport-wide number."""
         if self._base is None:
             self._base = sequence
         elif is_newer(self._base, sequence):
-            # The last report said already that this packet is lost.
+            # The last report already marked this packet as lost.
             return
         if len(self._seen) < _MAX_PACKETS and (sequence - self._base) & 0xFFFF < _MAX_PACKETS:
             self._seen.setdefault(sequence, now)

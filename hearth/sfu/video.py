@@ -1,4 +1,4 @@
-"""A published camera or screen: its layers, who sees which, and what is sent again."""
+"""A published camera or screen: its layers, who sees which, and what is retransmitted."""
 
 from __future__ import annotations
 
@@ -35,13 +35,13 @@ if TYPE_CHECKING:
     from hearth.sfu.fanout import Fanout, FanoutTarget
 
 HISTORY_SIZE = 1024
-"""Maximum packets per layer that are kept to be sent again: a second of the fastest video."""
+"""The retransmission buffer size per layer: one second of video at the highest rate."""
 
 HISTORY_TTL_S = 1.0
 """How long packets are kept. Older ones arrive too late to help."""
 
 KEYFRAME_INTERVAL_S = 0.5
-"""Minimum time between two requests for a keyframe."""
+"""Minimum interval between keyframe requests."""
 
 MAX_RETRANSMITS = 6
 """Maximum retransmissions of a packet to one viewer. With three, 5% loss causes freezes."""
@@ -49,14 +49,14 @@ MAX_RETRANSMITS = 6
 _FRAME_TICKS = VIDEO_HZ // 30
 _MAX_PADDING_PACKETS = 200
 _PACKET_OVERHEAD = 60
-"""Approximate bytes of a packet besides its payload."""
+"""Approximate per-packet overhead in bytes."""
 
 _RATE_WINDOW_S = 0.5
 _ACTIVE_TIMEOUT_S = 1.0
 
 
 class CachedPacket(NamedTuple):
-    """A packet with the room's numbers."""
+    """A packet, renumbered for the room."""
 
     sequence: int
     timestamp: int
@@ -68,7 +68,7 @@ class CachedPacket(NamedTuple):
 
 
 class NumberOffsets(NamedTuple):
-    """Differences between a viewer's numbers and those of the layer."""
+    """Offsets between a viewer's numbering and the layer's."""
 
     sequence: int = 0
     timestamp: int = 0
@@ -101,7 +101,7 @@ class VideoSlot(ReceiveSlot):
         self.last_level: int | None = None
         self.rtx_sequence = secrets.randbits(14)
         self.resent: dict[int, int] = {}
-        """Sequence number → how often that packet was sent again."""
+        """Sequence number → how often that packet was retransmitted."""
 
 
 class VideoLayer:
@@ -111,11 +111,11 @@ class VideoLayer:
         self.track = track
         self.rid = rid
         self.rank = rank
-        """0 is the smallest picture."""
+        """0 is the lowest resolution."""
         self.ssrc = 0
         self.codec = ""
         self.reception: ReceiveStats | None = None
-        """How its packets arrive; None while its source is unknown."""
+        """Reception statistics; None until the source is known."""
         self.rewriter = SequenceRewriter(VIDEO_HZ, HISTORY_SIZE)
         self.ring: list[CachedPacket | None] = [None] * HISTORY_SIZE
         self.packets = 0
@@ -125,7 +125,7 @@ class VideoLayer:
         """bits/s, smoothed."""
         self.active_at = float("-inf")
         self.changed = True
-        """Whether the fans must be made again at the next packet."""
+        """Whether to rebuild the fanouts on the next packet."""
         self.live: list[VideoSlot] = []
         self.waiting: list[VideoSlot] = []
         """Slots that change to this layer at its next keyframe."""
@@ -142,7 +142,7 @@ class VideoLayer:
         self.last_evicted: int | None = None
         """The newest packet that was too old to keep."""
         self._oldest = 0
-        """The place in the ring where the next old packet is looked for."""
+        """The ring buffer index where the expiry scan continues."""
 
     def bind(self, ssrc: int, codec: str, reception: ReceiveStats) -> None:
         """Receive this layer from an SSRC."""
@@ -271,7 +271,7 @@ class VideoLayer:
         self.changed = True
 
     def detach(self, slot: VideoSlot) -> None:
-        """Stop showing this layer in a slot, and note the numbers that the next one continues."""
+        """Stop sending this layer to a slot, and save the numbering for the next layer."""
         self.live.remove(slot)
         self.changed = True
         slot.layer = None
@@ -351,7 +351,7 @@ class VideoLayer:
                 slot.spans = [LayerSpan(first, self, slot.shift)]
 
     def is_active(self, now: float) -> bool:
-        """Return whether its packets arrive."""
+        """Return whether the layer is receiving packets."""
         return now - self.active_at < _ACTIVE_TIMEOUT_S
 
 
@@ -373,12 +373,12 @@ class VideoTrack:
         self.active = False
         self.slots: list[VideoSlot] = []
         self.demand = -1
-        """The best quality that any viewer wants, as the publisher was told."""
+        """The highest quality that any viewer wants, as last reported to the publisher."""
         self.layers = [VideoLayer(self, rid, rank) for rank, rid in enumerate(rids or ("",))]
 
     @property
     def changed(self) -> bool:
-        """Whether its receivers must be chosen again."""
+        """Whether its receivers must be recomputed."""
         return any(layer.changed for layer in self.layers)
 
     @changed.setter
@@ -392,7 +392,7 @@ class VideoTrack:
             layer.forward(packet, payload, now)
 
     def repair(self, layer: VideoLayer, packet: RtpPacket, payload: bytes, now: float) -> None:
-        """Forward a packet that was sent again, if it fills a gap.
+        """Forward a packet that was retransmitted, if it fills a gap.
 
         Browsers also send old packets again to measure their bandwidth.
         """
@@ -418,11 +418,11 @@ class VideoTrack:
         self.select_layer(slot, None, 0.0)
 
     def reset_receivers(self) -> None:
-        """Choose its receivers again at its next packet."""
+        """Recompute its receivers on the next packet."""
         self.changed = True
 
     def select_layer(self, slot: VideoSlot, layer: VideoLayer | None, now: float) -> None:
-        """Change a slot to a layer at its next keyframe. With None it shows nothing at once."""
+        """Switch a slot to a layer at its next keyframe. None stops the video immediately."""
         if slot.next_layer is not None and slot.next_layer is not layer:
             slot.next_layer.waiting.remove(slot)
             slot.next_layer = None
@@ -435,7 +435,7 @@ class VideoTrack:
             layer.request_keyframe(now)
 
     def resend(self, slot: VideoSlot, sequences: list[int], now: float) -> None:
-        """Send again the packets that a viewer asks for, if they are still kept."""
+        """Retransmit the packets that a viewer NACKs, if they are still buffered."""
         codec = slot.codecs.get(slot.layer.codec if slot.layer is not None else "")
         if codec is None or codec[1] is None or slot.track is not self:
             return
@@ -459,7 +459,7 @@ class VideoTrack:
             self._resend(slot, span, cached, codec[1], now)
 
     def pad(self, slot: VideoSlot, octets: float, now: float) -> float:
-        """Send a viewer packets that it already has, newest first, to try a higher bitrate.
+        """Resend recent packets as probe padding, newest first.
 
         Return how many of the `octets` are left to send.
         """
@@ -484,7 +484,7 @@ class VideoTrack:
     def _resend(
         slot: VideoSlot, span: LayerSpan, cached: CachedPacket, payload_type: int, now: float
     ) -> None:
-        """Send one packet again, in the form of RFC 4588."""
+        """Retransmit one packet as RTX (RFC 4588)."""
         shift, payload = span.shift, cached.payload
         sequence = (cached.sequence + shift.sequence) % SEQUENCE_MODULUS
         if shift.picture or shift.level:
@@ -498,6 +498,6 @@ class VideoTrack:
         slot.viewer.send(start + slot.template(slot.rtx, VIDEO_TAIL) + payload)
 
     def tick(self, now: float) -> None:
-        """Do what is due. Called about every 50 ms."""
+        """Run due timers. Called about every 50 ms."""
         for layer in self.layers:
             layer.tick(now)

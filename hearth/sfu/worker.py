@@ -1,8 +1,8 @@
 """A voice process: `python -m hearth.sfu.worker`, started by `hearth.sfu.processes`.
 
-Its four arguments are the descriptors of the control socket, of the UDP socket and of the socket
-for TCP connections, and the ID of the server's process. It ends with the control socket, and
-ignores signals, so that the server can finish its calls first.
+Its arguments are three descriptors (control, UDP and TCP handover sockets) and the server's PID. It
+exits when the control socket closes, and ignores signals so that the server can end its calls
+first.
 """
 
 import asyncio
@@ -33,7 +33,7 @@ HEARTBEATS_PER_GC, HEARTBEATS_PER_TRIM = 5, 60
 
 
 class MediaWorker:
-    """Executes the server's orders, and reports events to it as the media server's listener."""
+    """Executes the server's requests and forwards media events to it."""
 
     def __init__(self, send: Callable[[control.ControlEvent], None]) -> None:
         self.send = send
@@ -42,10 +42,10 @@ class MediaWorker:
         self._peers: dict[int, Peer] = {}
         self._numbers: dict[MediaPeer, int] = {}
         self._reported: dict[int, tuple[PublishedStream, ...]] = {}
-        """The streams of each peer that the server knows."""
+        """Each peer's streams, as last reported to the server."""
 
     async def handle(self, request: control.ControlRequest) -> None:
-        """Execute an order. An error disconnects only the peer that the order is about."""
+        """Execute a request. An error disconnects only the affected peer."""
         if isinstance(request, control.Begin):
             return
         try:
@@ -101,15 +101,13 @@ class MediaWorker:
                 self._reported[number] = streams
                 self.send(control.Published(number, streams, quiet=True))
 
-    # Events of the media server
+    # Media server events
 
     def on_speaking(self, peer: MediaPeer, flags: int) -> None:
-        """See the port."""
         if (number := self._numbers.get(peer)) is not None:
             self.send(control.Spoke(number, flags))
 
     def on_streams_changed(self, peer: MediaPeer) -> None:
-        """See the port."""
         if (number := self._numbers.get(peer)) is not None:
             self._reported[number] = tuple(peer.streams)
             self.send(control.Published(number, self._reported[number], quiet=False))
@@ -117,7 +115,6 @@ class MediaWorker:
     def on_slot_mapped(
         self, peer: MediaPeer, mid: str, user_id: int | None, ssrc: int, kind: MediaKind
     ) -> None:
-        """See the port."""
         if (number := self._numbers.get(peer)) is not None:
             for other in self.sfu.peers(peer.room_id) if user_id is not None else ():
                 if other.user_id == user_id and other in self._numbers:
@@ -125,7 +122,6 @@ class MediaWorker:
             self.send(control.Mapped(number, mid, user_id, ssrc, kind))
 
     def on_lost(self, peer: MediaPeer, reason: str) -> None:
-        """See the port."""
         if (number := self._numbers.get(peer)) is not None:
             self.send(control.Lost(number, reason))
 
@@ -133,7 +129,6 @@ class MediaWorker:
         """Never called here: only the server can tell that a process crashed."""
 
     def on_demand(self, peer: MediaPeer, wanted: Mapping[int, int]) -> None:
-        """See the port."""
         if (number := self._numbers.get(peer)) is not None:
             self.send(control.Demand(number, dict(wanted)))
 
@@ -169,7 +164,7 @@ class MediaWorker:
 async def serve(
     control_socket: socket.socket, udp: socket.socket, handover_socket: socket.socket
 ) -> None:
-    """Carry media until the control socket ends."""
+    """Serve media until the control socket closes."""
     loop = asyncio.get_running_loop()
     reader, writer = await asyncio.open_connection(sock=control_socket)
 
@@ -201,7 +196,7 @@ async def serve(
             raise ValueError("The first request must be Begin.")
         logging.getLogger("hearth").setLevel(begin.level)
         configure(worker.sfu, udp, begin.settings)
-        # Load the WebRTC libraries now: the process was started because somebody is joining.
+        # Load the WebRTC libraries now: the process was started because a user is joining.
         await worker.sfu.load_webrtc()
         loop.add_reader(handover_socket, on_handover)
         tune_gc()

@@ -51,7 +51,7 @@ def _private_ipv4(probe: socket.socket) -> str | None:
 
 
 def wildcard_host() -> str:
-    """Return the host that stands for all addresses of this machine, with IPv6 if it has that."""
+    """Return the wildcard address, dual-stack if IPv6 is available."""
     try:
         socket.socket(socket.AF_INET6).close()
     except OSError:

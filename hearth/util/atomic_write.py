@@ -5,8 +5,8 @@ from pathlib import Path
 
 
 def write_atomically(path: Path, content: bytes, mode: int = 0o600) -> None:
-    """Write a file and flush it to disk. Its folder is created if it is missing. Raises OSError."""
-    # Backups copy the files of a folder, and must not meet one that vanishes.
+    """Write and fsync a file, creating its directory if necessary. Raises OSError."""
+    # Backups copy whole directories, and must not see a temporary file disappear.
     temp_dir = path.parent / ".drafts"
     path.parent.mkdir(mode=0o700, exist_ok=True)
     temp_dir.mkdir(mode=0o700, exist_ok=True)

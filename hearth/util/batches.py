@@ -1,4 +1,4 @@
-"""Gathers items that come at nearly the same time, so that one task handles many of them."""
+"""Batches items that arrive close together, so one task handles many of them."""
 
 import asyncio
 from collections.abc import Awaitable, Callable
@@ -11,10 +11,9 @@ T = TypeVar("T")
 
 
 class Batcher(Generic[T]):
-    """Batches of at most `max_size` items. A batch takes items until its task begins to work.
+    """Batches of up to `max_size` items. A batch stays open until its task starts.
 
-    The tasks begin in the order of their items. With `sequential`, each also waits for the one
-    before.
+    Tasks start in item order. With `sequential`, each also waits for the previous one.
     """
 
     def __init__(

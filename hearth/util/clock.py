@@ -1,15 +1,15 @@
-"""The system's clock, which only this file reads."""
+"""The system clock. No other module reads it directly."""
 
 import time
 
 
 class SystemClock:
-    """Tells the time. Other code gets a clock as an argument, and tests bring their own."""
+    """The real clock. Clocks are injected, so tests can substitute their own."""
 
     def now(self) -> float:
-        """Return seconds that never go back, for deadlines and intervals."""
+        """Return monotonic seconds, for deadlines and intervals."""
         return time.monotonic()
 
     def wall(self) -> float:
-        """Return seconds since 1970-01-01T00:00Z, to show or store. They can jump either way."""
+        """Return Unix time, for display and storage. It can jump in either direction."""
         return time.time()

@@ -1,4 +1,4 @@
-"""Tells host names and IP addresses apart, and those of private networks from public ones."""
+"""Classifies hosts: name or IP address, private or public."""
 
 from ipaddress import IPv4Address, IPv6Address, ip_address, ip_network
 
@@ -16,11 +16,11 @@ PRIVATE_NETWORKS = tuple(
 )
 
 PRIVATE_DOMAINS = ("local", "lan", "home", "home.arpa", "internal", "localhost")
-"""Endings that no name on the internet has."""
+"""Suffixes that don't exist in public DNS."""
 
 
 def parse_ip(host: str) -> IPv4Address | IPv6Address | None:
-    """Return a host as an IP address, or None if it is none."""
+    """Parse a host as an IP address, or return None."""
     try:
         return None if "%" in host else ip_address(host)
     except ValueError:
@@ -28,12 +28,12 @@ def parse_ip(host: str) -> IPv4Address | IPv6Address | None:
 
 
 def is_hostname(host: str) -> bool:
-    """Return whether a text is a host name in ASCII."""
+    """Return whether a string is a valid ASCII hostname."""
     return has_labels(host) and not host.rpartition(".")[2].isdecimal()
 
 
 def has_labels(host: str) -> bool:
-    """Return whether a text has the form of a host name. Its last part may be a number."""
+    """Return whether a string has hostname syntax. Its last label may be numeric."""
     return len(host) <= 253 and all(
         0 < len(label) < 64 and label.isascii() and label.replace("-", "").isalnum()
         for label in host.split(".")
@@ -41,18 +41,18 @@ def has_labels(host: str) -> bool:
 
 
 def normalize_host(text: str) -> str:
-    """Return a host name or an IP address as certificates contain it. Raises ValueError."""
+    """Normalize a hostname or IP address for use in certificates. Raises ValueError."""
     if (address := parse_ip(text)) is not None:
         return str(address)
     name = text.lower().removesuffix(".")
-    # Python's codec for other letters follows older rules than browsers, so it is not used.
+    # Avoid Python's IDNA codec, which follows older rules than browsers do.
     if not is_hostname(name):
         raise ValueError("no host")
     return name
 
 
 def is_in_domain(name: str, domain: str) -> bool:
-    """Return whether a name is this domain, or lies in it."""
+    """Return whether a name is this domain or one of its subdomains."""
     return f".{name}".lower().endswith(f".{domain}".lower())
 
 
@@ -65,7 +65,7 @@ def is_private(host: str) -> bool:
 
 
 def loopback_address(host: str) -> str | None:
-    """Return the address of a host that only this machine can reach, or None for other hosts."""
+    """Return a loopback host's address, or None for other hosts."""
     address = parse_ip(host)
     if address is None:
         return "127.0.0.1" if is_in_domain(host, "localhost") else None
@@ -78,7 +78,7 @@ def format_host_port(host: str, port: int) -> str:
 
 
 def format_origin(scheme: str, host: str, port: int) -> str:
-    """Return the URL of a host, without the port if it is the usual one."""
+    """Return a host's URL, omitting the default port."""
     return f"{scheme}://{format_host_port(host, port)}".removesuffix(
         ":443" if scheme == "https" else ":80"
     )

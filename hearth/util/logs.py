@@ -1,4 +1,4 @@
-"""Set-up of the log: one event per line, as `key=value`, on standard error."""
+"""Logging setup: one `key=value` event per line, on standard error."""
 
 import logging
 import sys
@@ -26,9 +26,9 @@ class LineFormatter(logging.Formatter):
 
 
 def setup(level: LogLevel) -> None:
-    """Write the logs of Hearth at `level`, and those of libraries from `warning` on.
+    """Log at `level` for Hearth, and at `warning` and above for libraries.
 
-    Callers log IDs and counts, but never messages, tokens or people's addresses.
+    Callers log IDs and counts, but never messages, tokens or users' addresses.
     """
     handler = logging.StreamHandler(sys.stderr)
     handler.setFormatter(LineFormatter())

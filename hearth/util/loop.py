@@ -8,17 +8,17 @@ import uvloop
 
 
 class EventLoop(uvloop.Loop):
-    """uvloop, with a mended `create_connection`.
+    """uvloop with a workaround in `create_connection`.
 
-    If the other side resets a given socket before the TLS handshake, uvloop 0.23 closes its
-    descriptor, but leaves the number in the socket object. The garbage collector later closes
-    the file or connection that has this number by then. Links and aiohttp's client give sockets.
+    If the peer resets a caller-supplied socket before the TLS handshake, uvloop 0.23 closes the
+    descriptor but leaves its number in the socket object. The garbage collector later closes
+    whatever has reused that number. Cluster connections and aiohttp's client both supply sockets.
     """
 
     async def create_connection(  # pyright: ignore[reportIncompatibleMethodOverride]
         self, *args: Any, **options: Any
     ) -> tuple[Any, Any]:
-        """Open a connection. Its transport alone closes the descriptor of a given `sock`."""
+        """Open a connection. The transport takes sole ownership of `sock`'s descriptor."""
         try:
             return await super().create_connection(*args, **options)
         finally:

@@ -1,4 +1,4 @@
-"""Measures the delay of an event loop, which everything on the loop has to wait."""
+"""Measures event loop lag."""
 
 import asyncio
 from collections import deque
@@ -6,7 +6,7 @@ from itertools import islice
 
 SAMPLE_INTERVAL_S = 0.25
 RECENT_SAMPLES, MAX_SAMPLES = 40, 240
-"""Number of measurements in ten seconds, and in the minute that is kept."""
+"""Sample counts for ten seconds, and for the one-minute history."""
 
 
 class LoopLagMonitor:
@@ -30,7 +30,7 @@ class LoopLagMonitor:
         return max(self._samples, default=0.0)
 
     def close(self) -> None:
-        """Stop measuring. May be called again."""
+        """Stop measuring. Idempotent."""
         if self._timer is not None:
             self._timer.cancel()
             self._timer = None

@@ -6,7 +6,7 @@ from collections.abc import Callable, Generator
 from contextlib import contextmanager
 
 GEN0_THRESHOLD, DISABLED_THRESHOLD = 12_000, 1_000_000
-"""Thresholds of the collector. The messages that an import has in work stay below the first one."""
+"""GC thresholds. An import's in-flight messages stay below the first one."""
 
 EARLY_FREEZE_PASSES = 2
 """Collect after this many automatic passes, to keep the pause at a few milliseconds."""
@@ -14,7 +14,7 @@ EARLY_FREEZE_PASSES = 2
 
 @contextmanager
 def gc_paused() -> Generator[None]:
-    """Collect nothing during the block, and ignore its objects from then on: modules stay."""
+    """Disable GC within the context, then freeze its objects: modules live forever."""
     gc.disable()
     try:
         yield
@@ -24,18 +24,18 @@ def gc_paused() -> Generator[None]:
 
 
 def tune_gc() -> None:
-    """Leave all garbage collections but those of new objects to `collect_and_freeze`.
+    """Leave all but young-generation collections to `collect_and_freeze`.
 
-    Python would start a full one in the middle of a burst: with 3,000 sessions it paused for 80 ms.
+    Python would start a full collection mid-burst, which took 80 ms with 3,000 sessions.
     """
     gc.set_threshold(GEN0_THRESHOLD, DISABLED_THRESHOLD, DISABLED_THRESHOLD)
 
 
 def collect_and_freeze(*, full: bool = False) -> None:
-    """Collect the objects created since the last call, and ignore the survivors from then on.
+    """Collect the objects created since the last call, and freeze the survivors.
 
-    A call every few seconds has little to do. Survivors that become garbage in a reference cycle
-    later are found only `full`, which looks at every object.
+    This is cheap if called every few seconds. Frozen objects that later become cyclic garbage are
+    found only with `full`, which scans everything.
     """
     if full:
         gc.unfreeze()
@@ -44,8 +44,7 @@ def collect_and_freeze(*, full: bool = False) -> None:
 
 
 def freeze_if_growing() -> None:
-    """Settle if there are many new objects: 3,000 logins would make `collect_and_freeze` pause for
-    30 ms.
+    """Freeze early if many objects are new: 3,000 logins would cause a 30 ms pause.
 
     The automatic passes have just inspected most of them, so only the rest is collected.
     """
@@ -55,11 +54,10 @@ def freeze_if_growing() -> None:
 
 
 def load_malloc_trim() -> Callable[[], object]:
-    """Return glibc's `malloc_trim(0)`, or a function that does nothing with other C libraries.
+    """Return glibc's `malloc_trim(0)`, or a no-op with other C libraries.
 
-    After ten thousand logins, freed READY events leave gaps between the data of sessions. Without
-    this call, a third of the process's memory stays bound in these gaps. The call takes 5 ms after
-    such a burst, and otherwise less than 1 ms.
+    After 10,000 logins, freed READY events leave the heap fragmented, which ties up a third of the
+    process's memory. Trimming takes 5 ms after such a burst, and under 1 ms otherwise.
     """
     try:
         trim = ctypes.CDLL(None).malloc_trim

@@ -1,7 +1,7 @@
-"""The metrics of a process, and their text format for Prometheus.
+"""Process metrics in the Prometheus text format.
 
-Counting a message must cost almost nothing, so it adds to an int. Other values are read only when
-Prometheus asks. No label names a person or a message.
+Counting a message must be nearly free, so it only increments an int. Other values are read at
+scrape time. Labels never identify a user or a message.
 """
 
 import logging
@@ -77,7 +77,7 @@ class Metrics:
     def register(
         self, name: str, kind: Literal["gauge", "counter"], text: str, value: Callable[[], float]
     ) -> None:
-        """Show the result of `value`, which is called for each report. `text` describes it."""
+        """Register a metric that calls `value` on each scrape. `text` is its help text."""
         self._collectors.append((name, kind, text, value))
 
     def register_labeled(
@@ -87,11 +87,11 @@ class Metrics:
         text: str,
         values: Callable[[], Mapping[str, float]],
     ) -> None:
-        """Show several values, by labels such as `process="0"`."""
+        """Register a metric with one value per label set, such as `process="0"`."""
         self._labeled_collectors.append((name, kind, text, values))
 
     def render(self) -> str:
-        """Return all metrics in the text format of Prometheus."""
+        """Render all metrics in the Prometheus text format."""
         lines: list[str] = []
         for name, kind, text, value in self._collectors:
             lines += [*_header(name, kind, text), f"{name} {_format_number(value())}"]
@@ -127,11 +127,11 @@ _MERGE_FUNCTIONS: Mapping[str, Callable[[float, float], float]] = {
     "hearth_ready": min,
     "hearth_worker_crashes_total": max,
 }
-"""The metrics that are not added when several processes report them."""
+"""Metrics that are not summed across processes."""
 
 
 def merge_metrics(texts: Sequence[str]) -> str:
-    """Return the reports of several processes as one."""
+    """Merge the reports of several processes."""
     families: dict[str, dict[str, float]] = {}
     heads: dict[str, list[str]] = {}
     for text in texts:
@@ -168,7 +168,7 @@ class ErrorCounter(logging.Handler):
 
 
 def resident_bytes() -> int:
-    """Return the resident memory of this process, or 0 if the system does not tell."""
+    """Return this process's resident memory, or 0 if unavailable."""
     try:
         with open("/proc/self/statm", "rb") as file:
             return int(file.read().split()[1]) * os.sysconf("SC_PAGE_SIZE")

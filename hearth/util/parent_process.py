@@ -1,4 +1,4 @@
-"""Ends a process together with the process that started it."""
+"""Ties a process's lifetime to its parent's."""
 
 import contextlib
 import ctypes
@@ -11,9 +11,9 @@ _PR_SET_PDEATHSIG = 1
 
 
 def exit_with_parent(parent: int, *, serves_clients: bool = False) -> bool:
-    """Let the kernel kill this process when `parent` dies; return False if it is dead already.
+    """Have the kernel kill this process when `parent` dies; return False if it already has.
 
-    Unless the process `serves_clients`, it is also the first to go if memory runs out.
+    Unless the process `serves_clients`, it also becomes the OOM killer's first choice.
     """
     if not serves_clients:
         prefer_oom_kill()

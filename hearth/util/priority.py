@@ -8,10 +8,10 @@ from pathlib import Path
 
 
 def set_idle_priority() -> None:
-    """Let every other task interrupt this thread, and the threads that it starts later.
+    """Give this thread, and those it starts later, idle scheduling priority.
 
-    A merely nice task can keep its core for milliseconds. Never call this in the server itself: on
-    a full machine, the thread would wait for seconds while it holds the interpreter lock.
+    A merely niced task can hold its core for milliseconds. Never call this in the server itself: on
+    a saturated machine, the thread would stall for seconds while holding the GIL.
     """
     with suppress(OSError):  # A sandbox can forbid it.
         if sys.platform == "linux":
@@ -27,15 +27,15 @@ def prefer_oom_kill() -> None:
 
 
 def cpu_idle_s() -> float:
-    """Return the seconds for which the cores of this process have been idle together. Linux only.
+    """Return the total idle seconds of this process's cores. Linux only.
 
-    If the system does not tell, one core counts as always idle.
+    If that is unavailable, one core is assumed to be always idle.
     """
     names = {f"cpu{core}" for core in os.sched_getaffinity(0)}
     try:
         rows = [line.split() for line in Path("/proc/stat").read_text().splitlines()]
     except OSError:
         rows = []
-    # The columns are the time without work, and the time of waiting for the disk.
+    # The columns are idle and iowait.
     ticks = sum(int(row[4]) + int(row[5]) for row in rows if row and row[0] in names)
     return ticks / os.sysconf("SC_CLK_TCK") if ticks else time.monotonic()

@@ -1,32 +1,32 @@
-"""Numbers that several processes of this machine share, without a lock."""
+"""Lock-free counters in memory that is shared between processes."""
 
 import mmap
 from array import array
 from zlib import crc32
 
 SLOTS = 1 << 16
-"""Number of places in a column. Names with the same checksum share a place."""
+"""Buckets per column. Names with the same checksum share a bucket."""
 
 
 class SharedCounter:
-    """The numbers of one process by name, and the sums of all others. Only this process writes."""
+    """One process's counters by name, with read-only access to the other processes'."""
 
     def __init__(self, all_columns: memoryview, number: int) -> None:
         self._all = all_columns
         self._start = number * SLOTS
 
     def clear(self) -> None:
-        """Set all numbers of this process to 0. Its predecessor may have left some."""
+        """Reset this process's counters. Its predecessor may have left values behind."""
         own = self._all[self._start : self._start + SLOTS]
         if any(own):
             own[:] = memoryview(array("I", bytes(4 * SLOTS)))
 
     def add(self, name: str, delta: int) -> None:
-        """Change the number of `name` in this process."""
+        """Adjust this process's counter for `name`."""
         self._all[self._start + crc32(name.encode()) % SLOTS] += delta
 
     def sum_of_others(self, name: str) -> int:
-        """Return the sum of all other processes' numbers for `name`."""
+        """Return the sum of the other processes' counters for `name`."""
         slot = crc32(name.encode()) % SLOTS
         indexes = range(slot, len(self._all), SLOTS)
         return sum(self._all[index] for index in indexes if index != self._start + slot)
@@ -39,5 +39,5 @@ def create_shared_counters(count: int) -> list[SharedCounter]:
 
 
 def create_shared_int() -> memoryview:
-    """Return one number, at index 0, that this process shares with those that it will fork."""
+    """Return a single counter, at index 0, that is shared with forked children."""
     return memoryview(mmap.mmap(-1, 4)).cast("I")

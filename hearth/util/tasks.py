@@ -1,4 +1,4 @@
-"""Background tasks that are never lost, never fail unseen, and end with their owner."""
+"""Background tasks that stay referenced, log their failures and stop with their owner."""
 
 import asyncio
 import logging
@@ -11,9 +11,9 @@ logger = logging.getLogger(__name__)
 
 
 class BackgroundTasks:
-    """The background tasks of one owner, which closes them when it closes itself.
+    """A group of background tasks, which its owner must close.
 
-    Unlike in asyncio.TaskGroup, the failure of a task is logged and does not stop the others.
+    Unlike in asyncio.TaskGroup, a failure is logged and doesn't cancel the other tasks.
     """
 
     def __init__(self) -> None:
@@ -34,12 +34,12 @@ class BackgroundTasks:
         return task
 
     async def wait(self, name: str) -> None:
-        """Wait for the tasks of this name that run now."""
+        """Wait for the currently running tasks with this name."""
         if named := [task for task in self._running if task.get_name() == name]:
             await asyncio.wait(named)
 
     async def close(self) -> None:
-        """Cancel every task and wait until all have ended. May be called again."""
+        """Cancel every task and wait until all have ended. Idempotent."""
         self._closed = True
         current = asyncio.current_task()
         while others := self._running - {current}:

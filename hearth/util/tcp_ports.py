@@ -1,4 +1,4 @@
-"""Finds out whether this process can listen on a TCP port, and which program has it otherwise."""
+"""Checks whether a TCP port can be bound, and if not, which program is using it."""
 
 import errno
 import os
@@ -11,14 +11,14 @@ ALLOW_LOW_PORTS = (
     "echo net.ipv4.ip_unprivileged_port_start=80 | sudo tee /etc/sysctl.d/hearth.conf"
     " && sudo sysctl --system"
 )
-"""The command that lets every user open the ports from 80 on, also after a reboot."""
+"""The command that permanently lets unprivileged users bind ports 80 and up."""
 
 _TCP_LISTEN = "0A"
 """The state of a listening socket in /proc/net/tcp."""
 
 
 class PortConflict(NamedTuple):
-    """The reason why a port cannot be used. `program` is empty if the system does not tell it."""
+    """Why a port is unavailable. `program` is empty if unknown."""
 
     port: int
     reason: Literal["taken", "forbidden"]
@@ -35,7 +35,7 @@ def check_port(host: str, port: int) -> PortConflict | None:
                 probe.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_V6ONLY, 0)
             probe.bind((host, port))
     except OSError as error:
-        # The system checks the permission first, but another program is the better news.
+        # The kernel checks permissions first, but a port conflict is more useful to report.
         listening = _sockets_on(port)
         if listening or error.errno == errno.EADDRINUSE:
             return PortConflict(port, "taken", _find_program(listening))

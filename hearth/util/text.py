@@ -1,6 +1,6 @@
-"""Shows text of unknown origin in a terminal or a log, so that it cannot pose as other output.
+"""Escapes untrusted text for terminals and logs, so it cannot spoof other output.
 
-Control characters can delete or overwrite lines, and bidirectional overrides can reorder them.
+Control characters can erase or overwrite lines, and bidirectional overrides can reorder them.
 """
 
 import unicodedata
@@ -16,7 +16,7 @@ _ESCAPED_CATEGORIES = {"Cc", "Cf", "Cs", "Zl", "Zp"}
 
 def escape_controls(text: str) -> str:
     """Return `text` with each control character as an escape such as `\\x1b` or `\\n`."""
-    if text.isprintable():  # Most text is, and this check is fast.
+    if text.isprintable():  # Fast path for the common case.
         return text
     return "".join(
         char.encode("unicode_escape").decode()
@@ -27,6 +27,6 @@ def escape_controls(text: str) -> str:
 
 
 def escape_and_indent(text: str) -> str:
-    """Return `text` like `escape_controls`, but keep its line ends and indent each further line."""
+    """Like `escape_controls`, but keep line breaks and indent continuation lines."""
     lines = text.replace("\r\n", "\n").split("\n")
     return f"\n{INDENT}".join(map(escape_controls, lines))

@@ -1,4 +1,4 @@
-"""Zip files that are written beside the event loop, a piece at a time."""
+"""Writes zip files incrementally, off the event loop."""
 
 import asyncio
 import errno
@@ -14,15 +14,15 @@ from typing import IO, Self, TypeVar
 T = TypeVar("T")
 
 TEMP_SUFFIX = ".new"
-"""Ending of a file that is not complete yet."""
+"""The suffix of an incomplete file."""
 
 
 class ZipWriter:
-    """A zip file at `path`, readable by its owner only. Use it with `async with`.
+    """A zip file at `path`, readable only by its owner. Use it with `async with`.
 
-    The file appears, flushed to disk, when the block ends without an error. Else nothing stays.
-    One thread does all work, in order. Only the current piece and the list of names are in memory.
-    Raises OSError, with ENOSPC also if less than `reserve_bytes` would stay free.
+    On success, the file is fsynced and moved into place. On error, nothing is left behind. One
+    thread does all the work in order, and only the current chunk and the entry names are in memory.
+    Raises OSError, including ENOSPC if free space would drop below `reserve_bytes`.
     """
 
     def __init__(self, path: Path, *, reserve_bytes: int = 0) -> None:
@@ -37,9 +37,9 @@ class ZipWriter:
         return await asyncio.get_running_loop().run_in_executor(self._thread, work)
 
     async def write(self, name: str, data: bytes, *, compress: bool = True) -> None:
-        """Append to the file `name`. A file is complete once another one is written.
+        """Append to the entry `name`. Writing to another entry completes it.
 
-        `packed=False` stores a file uncompressed, for images and others that are compressed.
+        Turn compression off for data that is already compressed, such as images.
         """
         await self.run(lambda: self._write(name, data, compress))
 
@@ -78,7 +78,7 @@ class ZipWriter:
                 self._entry.close()
             self._name = name
             self._zip.compression = zipfile.ZIP_DEFLATED if compress else zipfile.ZIP_STORED
-            # The length is not known yet, and files above 4 GiB need the larger form.
+            # The size is unknown, and entries over 4 GiB need ZIP64.
             self._entry = self._zip.open(name, "w", force_zip64=True)
         self._entry.write(data)
 
@@ -104,5 +104,6 @@ class ZipWriter:
         self._temp_path.unlink(missing_ok=True)
         for each in (self._entry, self._zip, self._file):
             if each is not None:
-                with suppress(OSError, ValueError):  # The file is given up; it need not be flushed.
+                # The file is being discarded, so don't flush it.
+                with suppress(OSError, ValueError):
                     each.close()

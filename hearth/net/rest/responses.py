@@ -22,18 +22,18 @@ JSON = "application/json"
 """Never add a charset: discord.py would then read the body as text."""
 
 VIA = "1.1 hearth"
-"""A header of each 429. Without it, discord.py raises an error instead of waiting."""
+"""Sent with every 429. Without it, discord.py raises an error instead of waiting."""
 
 
 class ApiResponse(Struct, gc=False):
-    """A response with JSON, or with the status 204 and an empty body."""
+    """A JSON response, or an empty 204."""
 
     status: int
     body: bytes
     header_lines: str = ""
-    """Further headers, as lines of HTTP."""
+    """Extra headers, already formatted for the wire."""
     closes_connection: bool = False
-    """Whether the connection ends after this answer."""
+    """Whether to close the connection after this response."""
 
     def __bytes__(self) -> bytes:
         length = f"Content-Length: {len(self.body)}\r\n" if self.body else ""
@@ -43,7 +43,7 @@ class ApiResponse(Struct, gc=False):
         return head.encode() + self.body
 
     def to_aiohttp(self, request: web.BaseRequest) -> web.StreamResponse:
-        """Return the answer as aiohttp's response to `request`."""
+        """Convert to an aiohttp response for `request`."""
         if request.keep_alive and request.version == HttpVersion11 and request.method != "HEAD":
             return _SingleWriteResponse(self)
         headers = parse_headers(self.header_lines) | ({"Content-Type": JSON} if self.body else {})
@@ -54,7 +54,7 @@ class ApiResponse(Struct, gc=False):
 
 
 def error_response(exc: ApiError, wall: float) -> ApiResponse:
-    """Return the answer that tells a client of an error."""
+    """Build the HTTP response for an API error."""
     headers, status = dict(exc.headers), exc.error.status
     if status == 429:
         retry_after = float(exc.extra["retry_after"])
@@ -66,7 +66,7 @@ def error_response(exc: ApiError, wall: float) -> ApiResponse:
 
 
 def rate_limit_headers(limit: RateLimitStatus | None, wall: float) -> str:
-    """Return the headers of a rate limit as lines of HTTP."""
+    """Format the rate limit headers for the wire."""
     if limit is None:
         return ""
     return (
@@ -79,17 +79,17 @@ def rate_limit_headers(limit: RateLimitStatus | None, wall: float) -> str:
 
 
 def format_headers(headers: Mapping[str, str]) -> str:
-    """Return headers as lines of HTTP. They must have no text from a client."""
+    """Format headers for the wire. They must not contain client input."""
     return "".join(f"{name}: {value}\r\n" for name, value in headers.items())
 
 
 def parse_headers(lines: str) -> dict[str, str]:
-    """Return the headers in lines of HTTP."""
+    """Parse wire-format headers."""
     return dict(line.split(": ", 1) for line in lines.splitlines())
 
 
 class _SingleWriteResponse(web.StreamResponse):
-    """An answer that aiohttp writes in one piece."""
+    """An aiohttp response that is sent in a single write."""
 
     def __init__(self, response: ApiResponse) -> None:
         super().__init__(status=response.status)
@@ -97,7 +97,7 @@ class _SingleWriteResponse(web.StreamResponse):
         self._response = response
 
     async def prepare(self, request: web.BaseRequest) -> AbstractStreamWriter | None:
-        """Write the whole response, and wait while the client reads nothing."""
+        """Write the whole response, honoring backpressure."""
         protocol = request.protocol
         transport = protocol.transport
         if transport is None or transport.is_closing():
@@ -113,6 +113,6 @@ class _SingleWriteResponse(web.StreamResponse):
 
 @lru_cache
 def _status_lines(status: int) -> str:
-    """Return the lines that all answers with this status begin with."""
+    """Return the status line and the headers common to all responses."""
     kind = "" if status == 204 else f"Content-Type: {JSON}\r\n"
     return f"HTTP/1.1 {status} {HTTPStatus(status).phrase}\r\nServer: {SERVER_SOFTWARE}\r\n{kind}"

@@ -1,4 +1,4 @@
-"""Finds the operation for a method and path. There is no input or output here."""
+"""Sans-I/O router that maps a method and path to an operation."""
 
 from collections.abc import Iterable, Mapping
 from typing import Any
@@ -9,9 +9,7 @@ from hearth.core.serialization import parse_path_id
 
 
 class _Node:
-    """One segment of a path: the segments that can follow, and the methods of operations that end
-    here.
-    """
+    """A trie node: its child segments, and the operations that end here by method."""
 
     __slots__ = ("literal", "methods", "parameter")
 
@@ -22,7 +20,7 @@ class _Node:
 
 
 class Router:
-    """The paths of all operations as a trie. Fixed segments go before parameters."""
+    """A trie of all operation paths. Literal segments take precedence over parameters."""
 
     def __init__(self, operations: Iterable[Operation]) -> None:
         self._root = _Node()
@@ -40,7 +38,7 @@ class Router:
             node.methods[operation.method] = operation
 
     def find(self, method: str, path: str) -> tuple[Operation, Mapping[str, str]]:
-        """Return the operation and the path's parameters as text; raise 404 or 405."""
+        """Return the operation and the raw path parameters; raise 404 or 405."""
         segments = path.strip("/").split("/")
         found = self._walk(self._root, segments, 0, [])
         if found is None:
@@ -68,7 +66,7 @@ class Router:
 
 
 def parse_path_params(operation: Operation, values: Mapping[str, str]) -> dict[str, Any]:
-    """Return the path's parameters with their types. Raises 50035 for invalid IDs."""
+    """Convert path parameters to their types. Raises 50035 for invalid IDs."""
     return {
         name: value if is_text_param(operation, name) else parse_path_id(name, value)
         for name, value in values.items()
@@ -76,7 +74,7 @@ def parse_path_params(operation: Operation, values: Mapping[str, str]) -> dict[s
 
 
 def is_text_param(operation: Operation, name: str) -> bool:
-    """Return whether a parameter of the path is a text and no ID. Scopes read the tokens."""
+    """Return whether a path parameter is a string, not an ID. Scopes parse tokens."""
     return operation.parameters.get(name) is str or name.endswith("_token")
 
 

@@ -1,7 +1,7 @@
-"""Turns the types of requests and replies into JSON Schema.
+"""Generates JSON Schema from request and response types.
 
-msgspec's own schemas do not support unions of Structs. They also call a key of a reply optional if
-it has a default.
+msgspec's generator does not support unions of Structs, and it marks response fields with a default
+as optional.
 """
 
 from collections.abc import Iterator
@@ -39,13 +39,11 @@ class SchemaBuilder:
         self._forms: set[type[Struct]] = set()
 
     def response_schema(self, kind: Any) -> Json:
-        """Return the schema of a reply."""
+        """Return the schema of a response."""
         return self._schema(kind, form=False)
 
     def request_schema(self, kind: Any) -> Json:
-        """Return the schema of a request. It also describes a Struct that is both request and
-        reply.
-        """
+        """Return the schema of a request, or of a Struct that is used in both directions."""
         return self._schema(kind, form=True)
 
     def properties(self, struct: type[Struct], *, form: bool) -> Json:
@@ -129,7 +127,7 @@ class SchemaBuilder:
 
 
 def _required(struct: type[Struct], form: bool) -> Iterator[str]:
-    """Return the keys that are always present: in replies, all keys that cannot be unset."""
+    """Return the required keys. In responses, these are all that cannot be unset."""
     omitted = form or struct.__struct_config__.omit_defaults
     for field in fields(struct):
         can_be_unset = UnsetType in get_args(field.type)
@@ -138,7 +136,7 @@ def _required(struct: type[Struct], form: bool) -> Iterator[str]:
 
 
 def _limits(meta: Meta, schema: Json) -> Json:
-    """Return the limits of an annotation. Numbers that can be large may be strings."""
+    """Return an annotation's constraints. Potentially large numbers may be strings."""
     is_array = schema.get("type") == "array"
     limits: Json = {
         "minimum": meta.ge,

@@ -13,19 +13,20 @@ from aiohttp import web
 from hearth.net.rest.cached_documents import accepted_encodings
 
 DIST = Path(__file__).resolve().parent.parent.parent / "web" / "dist"
-"""The folder of the built client."""
+"""The client's build output directory."""
 
 CLIENT_ROUTES = re.compile(
     r"^/(?:$|(?:channels|claim|console|invite|move|reset|settings|friends|events|template|login/sso)(?:/|$)|(?:login|register|forgot|voice-check)$"
     r"|oauth2/authorize/?$"
     r"|(?:setup|trust|welcome|discover)$)"
 )
-"""The paths of the client's views. All of them return its only page."""
+"""Client-side routes. All of them serve the single-page app."""
 
 SHARE_PATH = "/share"
-"""Phones post here what other apps share. The client's service worker takes it.
+"""The Web Share Target, which the client's service worker normally handles.
 
-If a browser has lost the worker, the request reaches the server, which then opens the client.
+If the browser has lost the service worker, the request reaches the server, which then opens the
+client.
 """
 
 _CONTENT_TYPES = {
@@ -44,8 +45,7 @@ _CONTENT_TYPES = {
 CSP = "; ".join(
     (
         "default-src 'none'",
-        # This allows WebAssembly in the client's own files, but no scripts from text. See decision
-        # 0035.
+        # Allows the client's WebAssembly, but not `eval`.
         "script-src 'self' 'wasm-unsafe-eval'",
         "style-src 'self'",
         "img-src 'self' data: blob:",
@@ -63,7 +63,7 @@ CSP = "; ".join(
         "trusted-types solid hearth-url hearth-highlight",
     )
 )
-"""Allow the client its own files and server, two video players, and no HTML made from text."""
+"""Allow only the client's own origin and two video players, and block HTML injection."""
 
 _SCRIPT = re.compile(rb"<script>(.*?)</script>", re.DOTALL)
 
@@ -73,15 +73,15 @@ SERVICE_WORKER_PATH = "/sw.js"
 SERVICE_WORKER_CSP = CSP.replace("connect-src 'self'", "connect-src 'self' http: https:")
 """The service worker fetches images for pages, and follows redirects to a bucket.
 
-Browsers keep its policy until its code changes, so the policy cannot name today's bucket. The
-policy of the page still decides which images it shows.
+Browsers cache its policy until its code changes, so the policy cannot name the current bucket. The
+page's own policy still decides which images it shows.
 """
 
 
 def csp_for(page: bytes, bucket: str | None = None) -> str:
-    """Return the policy of a page, which also allows the scripts that stand in the page itself.
+    """Return a page's Content Security Policy, which also allows its inline scripts.
 
-    `bucket` is the origin of the S3 server that clients use for files, if there is one.
+    `bucket` is the origin of the S3 server that clients use for files, if any.
     """
     policy = CSP
     if bucket is not None:
@@ -118,7 +118,7 @@ class StaticFile:
             if compressed.exists():
                 self.bodies[encoding] = compressed.read_bytes()
         if path.suffix == ".html" and bucket is not None:
-            # An open page compares this with its own, to learn that its policy is outdated.
+            # Open pages compare this with their own value to detect an outdated policy.
             mark = f'<meta name="bucket" content="{escape(bucket)}"></head>'.encode()
             page = self.bodies[""].replace(b"</head>", mark, 1)
             self.bodies = {"": page, "gzip": gzip.compress(page, mtime=0)}
@@ -157,7 +157,7 @@ class StaticFile:
 
 
 def _paths(dist: Path) -> dict[str, Path]:
-    """Return the files of a build by their paths in a URL, or nothing without a build."""
+    """Return the built files by URL path. The result is empty without a build."""
     found = sorted(dist.rglob("*")) if (dist / "index.html").exists() else []
     files = (each for each in found if each.is_file() and each.suffix in _CONTENT_TYPES)
     return {"/" + file.relative_to(dist).as_posix(): file for file in files}
@@ -167,7 +167,7 @@ _assets: dict[Path, StaticFile] = {}
 
 
 def preload_assets() -> None:
-    """Read the files that depend on no setting, so that forks of this process share them."""
+    """Preload files that don't depend on settings, so forked workers share them."""
     paths = _paths(DIST).items()
     _assets.update(
         {path: StaticFile(path, name) for name, path in paths if name.startswith("/assets/")}
@@ -175,7 +175,7 @@ def preload_assets() -> None:
 
 
 class StaticRoutes:
-    """The files of the web client, read once. Without a build, a page says how to create one."""
+    """The web client's files, read once. Without a build, it serves build instructions."""
 
     def __init__(self, dist: Path | None = DIST, bucket: str | None = None) -> None:
         paths = {} if dist is None else _paths(dist)
@@ -186,7 +186,6 @@ class StaticRoutes:
 
     @property
     def is_built(self) -> bool:
-        """Whether the client was built."""
         return bool(self._files)
 
     def respond(self, path: str, headers: Mapping[str, str]) -> web.Response | None:

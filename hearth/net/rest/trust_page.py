@@ -1,4 +1,4 @@
-"""The files of the help page on which devices learn to trust the server's own authority."""
+"""Files for the help page that explains how to trust the server's private CA."""
 
 import ssl
 from hashlib import sha256
@@ -8,16 +8,16 @@ from uuid import UUID
 from aiohttp import web
 
 CA_FILE = "tls/authority.pem"
-"""File in the data directory with the certificate of the server's own authority."""
+"""The private CA's certificate, relative to the data directory."""
 
 TRUST_PATH = "/trust"
-"""The path of the help page, which is a view of the web client."""
+"""The help page's route in the web client."""
 
 _HEADERS = {"Cache-Control": "no-cache", "X-Content-Type-Options": "nosniff"}
 
 
 class TrustPage:
-    """The authority in `file`, if the server uses one. `url` is the help page by plain HTTP."""
+    """The private CA in `file`, if there is one. `url` is the help page over plain HTTP."""
 
     def __init__(self, file: Path | None = None, url: str = "", origin: str = "") -> None:
         self._file, self._origin = file, origin
@@ -25,7 +25,7 @@ class TrustPage:
 
     @property
     def is_enabled(self) -> bool:
-        """Whether devices must learn to trust this server."""
+        """Whether devices need to install the CA certificate."""
         return self._file is not None
 
     def respond(self, path: str) -> web.Response | None:
@@ -48,7 +48,7 @@ class TrustPage:
         return {"url": self.url, "origin": self._origin, "fingerprint": fingerprint}
 
     def _certificate(self) -> bytes:
-        """Return the certificate in DER, or nothing."""
+        """Return the certificate as DER, or empty bytes."""
         try:
             return b"" if self._file is None else ssl.PEM_cert_to_DER_cert(self._file.read_text())
         except (OSError, ValueError):
@@ -56,7 +56,7 @@ class TrustPage:
 
 
 def _apple_profile(certificate: bytes) -> bytes:
-    """Return the profile that installs a certificate on Apple's devices, or nothing without one."""
+    """Return an Apple configuration profile for the certificate, if there is one."""
     import plistlib
 
     digest = sha256(certificate).digest()

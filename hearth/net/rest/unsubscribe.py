@@ -1,7 +1,7 @@
-"""The page behind the link that ends emails about missed messages.
+"""The unsubscribe page for missed-message emails.
 
-Email programs open links in advance, so only the button ends them, or a POST of the email program
-(RFC 8058). The page works without scripts and without a log-in.
+Email clients prefetch links, so only a POST unsubscribes, either from the button or from the email
+client (RFC 8058). The page needs neither JavaScript nor a login.
 """
 
 from http import HTTPStatus
@@ -35,7 +35,7 @@ _HEADERS = {
 
 
 async def respond(runtime: Runtime, request: web.BaseRequest) -> web.Response:
-    """Show the page, or end the emails if the request is a POST. Raises 429."""
+    """Show the page, or unsubscribe on POST. Raises 429."""
     code = request.path.removeprefix(PREFIX)
     accept_language = request.headers.get("Accept-Language", "")
     texts, status, form = get_translations(accept_language), HTTPStatus.OK, ""

@@ -1,4 +1,4 @@
-"""The certificate for TLS: loaded at the start, and again when its files change."""
+"""Loads the TLS certificate at startup and reloads it when its files change."""
 
 import logging
 import os
@@ -14,15 +14,13 @@ EXPIRY_WARNING_DAYS = 14
 """Warnings begin this many days before a certificate expires."""
 
 CERTIFICATE_ALERT = "certificate"
-"""The key of alerts about the certificate."""
+"""The key for certificate alerts."""
 
 _DAY_S = 86_400
 
 
 def expiry_text(not_after: datetime | None, wall: float) -> str | None:
-    """Return a sentence about the end of a certificate if that is within `EXPIRY_WARNING_DAYS`, or
-    past.
-    """
+    """Return a warning if the certificate has expired or is about to."""
     if not_after is None or not_after.timestamp() >= wall + EXPIRY_WARNING_DAYS * _DAY_S:
         return None
     verb = "expires" if not_after.timestamp() > wall else "expired"
@@ -30,14 +28,14 @@ def expiry_text(not_after: datetime | None, wall: float) -> str | None:
 
 
 class CertificateError(Exception):
-    """A certificate or key that cannot be used. The text names the file and the cause."""
+    """The certificate or key is unusable. The message names the file and the cause."""
 
 
 class ServerCertificate:
-    """A certificate and its key on disk. `context` always has the last valid pair.
+    """A certificate and key on disk. `context` always holds the last valid pair.
 
-    Clients need TLS 1.2 or later. Raises BadCertificate, unless the server has `challenges`: it
-    then gets the certificate itself, and handshakes fail until it has one.
+    Requires TLS 1.2 or later. Unusable files raise an error unless `challenges` is set: the server
+    then obtains a certificate itself, and handshakes fail until it has one.
     """
 
     def __init__(
@@ -48,7 +46,7 @@ class ServerCertificate:
         self.challenges = challenges
         self.context = _create_context()
         self.not_after: datetime | None = None
-        """The end of the certificate that clients get."""
+        """When the served certificate expires."""
         self._loaded_versions = self._file_versions()
         try:
             self._load()
@@ -57,16 +55,16 @@ class ServerCertificate:
                 raise
 
     def _load(self) -> None:
-        # A context keeps a new certificate even if its key does not fit, so another context tries
-        # the pair first.
+        # A context keeps a new certificate even if the key doesn't match, so validate the pair in a
+        # scratch context first.
         self._validate()
         self.context.load_cert_chain(self.certificate, self.key, _no_password)
         self.not_after = self.expires_at()
 
     def refresh(self) -> None:
-        """Load the files again if they have changed. New connections use the new certificate.
+        """Reload the files if they have changed. New connections get the new certificate.
 
-        If the new files cannot be used, the log says so once and the old certificate stays.
+        If the new files are unusable, log that once and keep the old certificate.
         """
         versions = self._file_versions()
         if versions == self._loaded_versions:
@@ -83,7 +81,8 @@ class ServerCertificate:
     def warn_if_expiring(self, now: datetime) -> None:
         """Log a warning if the certificate has expired, or will within `EXPIRY_WARNING_DAYS`."""
         not_after = self.expires_at()
-        if not_after is None or self.challenges is not None:  # Short-lived ones always end soon.
+        # Short-lived certificates are always close to expiry.
+        if not_after is None or self.challenges is not None:
             return
         remaining_s = (not_after - now).total_seconds()
         if remaining_s <= 0:
@@ -106,7 +105,7 @@ class ServerCertificate:
             return None
 
     def _validate(self) -> None:
-        """Load both files into a context that is thrown away. Raises BadCertificate."""
+        """Validate both files by loading them into a scratch context."""
         for name, file in (("certificate", self.certificate), ("key", self.key)):
             try:
                 text = file.read_bytes()
@@ -146,7 +145,7 @@ class ServerCertificate:
         return f"The key {self.key} cannot be used: {reason}."
 
     def _file_versions(self) -> tuple[tuple[int, int, int] | None, ...]:
-        """Return what changes when the files do. Symbolic links are followed."""
+        """Return a stamp that changes whenever the files do. Follows symlinks."""
         return tuple(_file_version(file) for file in (self.certificate, self.key))
 
 

@@ -1,4 +1,4 @@
-"""The sockets of the voice gateway. Each one has a seat after it has identified."""
+"""Voice gateway connections. Each is bound to a participant once it has identified."""
 
 import asyncio
 import logging
@@ -57,7 +57,7 @@ class VoiceConnection(VoiceSocket):
         if gateway.closing:
             self.close(protocol.GOING_AWAY)
 
-    # Events of the transport
+    # Transport callbacks
 
     def on_message(self, message: WebSocketMessage) -> None:
         """Handle one complete message."""
@@ -65,21 +65,21 @@ class VoiceConnection(VoiceSocket):
             self._handle_output(self.parse(message))
 
     def connection_lost(self, exc: Exception | None) -> None:
-        """Release the seat, so that the client can resume."""
+        """Release the participant, so that the client can resume."""
         self._detach()
         super().connection_lost(exc)
         self.gateway.connections.discard(self)
         self.on_close()
 
     def close(self, code: int) -> None:
-        """Close the socket. The client can resume its seat, if it still has one."""
+        """Close the socket. The client can resume if its participant still exists."""
         if not self.transport.is_closing():
             self._detach()
-            # Work that fails because of the dismissal must not end the call with another code.
+            # Work that fails because of the disconnect must not end the call with another code.
             super().close(protocol.DISCONNECTED if self._dismissed else code)
 
     def dismiss(self) -> None:
-        """Leave the seat at once, and close the socket soon."""
+        """Detach from the participant now, and close the socket shortly."""
         self._detach()
         super().dismiss()
 
@@ -131,7 +131,7 @@ class VoiceConnection(VoiceSocket):
         else:
             participant.peer.set_subscriptions(output.others, output.wanted, output.pixels)
 
-    # Messages that take time
+    # Asynchronous handlers
 
     async def process(self, request: HandshakeStep | VoiceUpdate) -> None:
         """Handle a step of the handshake, or a message that has waited for one."""
@@ -149,7 +149,7 @@ class VoiceConnection(VoiceSocket):
     async def _identify(self, request: VoiceIdentify) -> None:
         participant = await self.gateway.join(request)
         if self.transport.is_closing():
-            return  # The seat ends like any other that has lost its socket.
+            return  # The participant times out like any other that has lost its socket.
         if participant is None:
             self.close(protocol.AUTHENTICATION_FAILED)
             return
@@ -176,7 +176,7 @@ class VoiceConnection(VoiceSocket):
                         "modes": ENCRYPTION_MODES,
                         # discordgo reads the interval here, not in HELLO.
                         "heartbeat_interval": int(protocol.HEARTBEAT_INTERVAL_S * 1000),
-                        # Browsers then notice a node that hangs (decision 0120).
+                        # Lets browsers detect a hung node.
                         "experiments": ["cluster"] if request.video and self.gateway.node else [],
                         "streams": request.streams[:8] if request.video else [],
                         "ice_servers": relays,
@@ -194,7 +194,7 @@ class VoiceConnection(VoiceSocket):
 
     def _resume(self, request: VoiceResume) -> None:
         if self.transport.is_closing():
-            return  # A closed socket would hold the seat forever.
+            return  # A closed socket would hold the participant forever.
         participant = self.gateway.resume(request)
         if participant is None:
             self.close(protocol.SESSION_INVALID)

@@ -1,4 +1,4 @@
-"""Calls of operations by the voice gateway itself."""
+"""Lets the voice gateway call operations."""
 
 from typing import Any
 
@@ -13,7 +13,7 @@ from hearth.runtime.runtime import Runtime
 async def call_as_system(
     runtime: Runtime, name: str, body: Struct | None = None, /, **params: int | str
 ) -> Any:
-    """Return the reply of an operation, or None if the call is refused."""
+    """Return an operation's result, or None if the call is rejected."""
     try:
         return (await dispatch(runtime, OPERATIONS[name], SYSTEM, params, body)).value
     except ApiError:

@@ -1,4 +1,4 @@
-"""Gives a new owner the voice states that only the copies of a worker still have."""
+"""Sends a new leader the voice states that survive only in a worker's replicas."""
 
 import asyncio
 
@@ -11,7 +11,7 @@ from hearth.net.voice.dispatch import call_as_system
 
 
 async def resubmit_voice_states(gateway: Gateway, node: str | None = None) -> None:
-    """Hand in the voice states of this worker's sessions, and those in the rooms of `node`."""
+    """Submit the voice states of this worker's sessions and of the rooms on `node`."""
     active = gateway.hub.voice.active_calls()
 
     def is_local(state: VoiceState) -> bool:

@@ -1,7 +1,7 @@
-"""Forwards sockets of the voice gateway from any node of a cluster to the node with their room.
+"""Proxies voice gateway sockets from any cluster node to the one that hosts their room.
 
-The accepting node answers until the client names its voice session. It also tells the client when
-the room has moved, which a node that has failed cannot do.
+The accepting node responds until the client names its voice session. It also notifies the client
+when the room moves, which a failed node cannot do.
 """
 
 import asyncio
@@ -38,10 +38,10 @@ NodeConnector = Callable[[VoiceNode, asyncio.Protocol], Awaitable[object]]
 """Connects a protocol to the voice gateway of a node. Raises OSError."""
 
 ROOM_MOVE_TIMEOUT_S = 10.0
-"""Time for which a socket waits for its room to move, after the link to its node has ended."""
+"""How long a socket waits for its room to move after losing the upstream connection."""
 
 RETRY_DELAY_S = 0.25
-"""Pause before the owner is asked again for the node of a room."""
+"""Delay before asking the leader for a room's node again."""
 
 
 class VoiceProxy:
@@ -71,7 +71,7 @@ class VoiceProxy:
                         sock.dismiss()
 
     async def close(self) -> None:
-        """Send all clients to other nodes."""
+        """Make all clients reconnect through other nodes."""
         await asyncio.gather(*(sock.request_reconnect() for sock in self.sockets))
 
 
@@ -126,7 +126,7 @@ class ProxiedVoiceSocket(VoiceSocket):
         await self.request_reconnect()
 
     async def _find_node(self, request: VoiceIdentify | VoiceResume) -> VoiceNode | None:
-        """Return the node with a client's room. A new owner needs a moment to learn it."""
+        """Return the node that hosts a client's room. A new leader needs a moment to find out."""
         params = {"home_id": request.server_id, "session_id": request.session_id}
         node = await call_as_system(self._runtime, "find_voice_node", **params)
         tries = int(STARTUP_GRACE_S / RETRY_DELAY_S) if isinstance(request, VoiceResume) else 0
@@ -139,7 +139,7 @@ class ProxiedVoiceSocket(VoiceSocket):
         return node
 
     async def request_reconnect(self) -> None:
-        """Let the client connect again. Bots get a new token, because discord.py cannot resume."""
+        """Let the client reconnect. Bots get a new token, because discord.py cannot resume."""
         request = self._handshake
         if self.transport.is_closing() or self._dismissed:
             return
@@ -154,12 +154,12 @@ class ProxiedVoiceSocket(VoiceSocket):
             self.close(protocol.GOING_AWAY)
 
     def on_close_frame(self, code: int) -> None:
-        """Pass the client's close code on, and answer at once."""
+        """Forward the client's close code, and acknowledge it immediately."""
         self._upstream.send(CLOSE, close_frame(code)[2:])
         super().on_close_frame(code)
 
     def connection_lost(self, exc: Exception | None) -> None:
-        """End the link too."""
+        """Close the upstream connection too."""
         super().connection_lost(exc)
         if self._task is not None:
             self._task.cancel()
@@ -200,7 +200,7 @@ class _Upstream(asyncio.Protocol):
             self._write(self._transport, frame)
 
     def close(self) -> None:
-        """End the link after the last frame."""
+        """Close the connection after flushing the last frame."""
         if self._transport is not None and not self.ended.is_set():
             self._transport.close()
 

@@ -1,8 +1,7 @@
-"""The voice gateway's state: who is connected to which room, and with which rights.
+"""Voice gateway state: who is connected to which room, and with which permissions.
 
-It connects the rules of voice (`hearth.core.voice.permissions`), the clients, and the media server,
-which is started for the first client. A commit of an aggregate changes the rights of its people at
-once.
+It ties together the voice rules (`hearth.core.voice.permissions`), the clients and the media
+server, which starts on first use. Commits change participants' permissions immediately.
 """
 
 import asyncio
@@ -48,10 +47,10 @@ from hearth.runtime.runtime import Runtime
 logger = logging.getLogger(__name__)
 
 RESUME_TIMEOUT_S = 15.0
-"""How long a seat stays without its socket."""
+"""How long a participant survives without a socket."""
 
 CONNECT_TIMEOUT_S = 60.0
-"""How long somebody who joined may take to connect. The token is valid for as long."""
+"""How long a user who joined may take to connect. The token is valid for as long."""
 
 AFK_CHECK_INTERVAL_S = 5.0
 
@@ -67,7 +66,7 @@ class VoiceGateway:
     `open_media` starts the media server for the first client. `is_afk` tells whether all clients of
     a user are idle. `turn` has the relays for browsers. `p2p` allows direct connections in calls of
     two, and `stun` lists the servers that browsers may ask for their public address. In a cluster,
-    only the rooms of `node` are here, and `wait_synced` waits until the copies are current.
+    only the rooms of `node` are here, and `wait_synced` waits until the replicas are current.
     """
 
     def __init__(
@@ -103,25 +102,25 @@ class VoiceGateway:
         )
         self.p2p = P2pSignaling(runtime, self._participants.in_aggregate, enabled=p2p, stun=stun)
         self._waiting: dict[tuple[int, int], tuple[str, int, float]] = {}
-        """Aggregate and user of people who must still connect → session, channel, and deadline."""
+        """Pending connections: (aggregate, user) → (session, channel, deadline)."""
         self._afk_at = 0.0
         self.closing = False
         self.connections: set[ParticipantConnection] = set()
         runtime.receivers.append(self.receive)
         for aggregate in runtime.aggregates.values():
-            # These people were in voice before the server restarted.
+            # These users were in voice before the server restarted.
             for state in aggregate.snapshot.voice_states.values() if aggregate.snapshot else ():
                 self._expect_connection(state)
 
     @property
     def participants(self) -> Mapping[str, Participant]:
-        """All seats by voice session."""
+        """All participants by voice session."""
         return self._participants.by_session
 
     # Joining and leaving
 
     async def join(self, request: VoiceIdentify) -> Participant | None:
-        """Return a new seat, or None if the token is not valid."""
+        """Return a new participant, or None if the token is not valid."""
         aggregate_id = request.server_id
         params: dict[str, int | str] = {"home_id": aggregate_id}
         token = VoiceToken(request.user_id, request.session_id, request.token)
@@ -170,16 +169,16 @@ class VoiceGateway:
             return self.media
 
     async def probe_routes(self) -> Sequence[MediaRoute]:
-        """Return the ways to the media server, to be tested. Raises OSError if it cannot start."""
+        """Return the media routes for a connection test. Raises OSError if startup fails."""
         return await (await self._ensure_media()).probe_routes()
 
     def introduce(self, participant: Participant) -> None:
-        """Tell a client that can receive media about the room, and tell the room about it."""
+        """Introduce a client and its room to each other once it can receive media."""
         self.events.introduce(participant)
         self.p2p.reconcile(participant.aggregate_id)
 
     def resume(self, request: VoiceResume) -> Participant | None:
-        """Return the seat that a client continues, or None if it must identify again."""
+        """Return the participant to resume, or None if the client must re-identify."""
         participant = self.participants.get(request.session_id)
         if participant is None or participant.aggregate_id != request.server_id:
             return None
@@ -190,11 +189,11 @@ class VoiceGateway:
         return participant if participant.missed(request.seq_ack) is not None else None
 
     def hang_up(self, participant: Participant) -> None:
-        """End a seat whose client closed its connection. It cannot be resumed."""
+        """End a participant whose client closed its connection. It cannot be resumed."""
         self._remove(participant)
         state = self._state(participant)
         if state is not None:
-            # Libraries connect again with a new token, so the voice state stays for a while.
+            # Libraries reconnect with a new token, so the voice state stays for a while.
             now = self.runtime.clock.now()
             key = (participant.aggregate_id, participant.user_id)
             self._waiting.setdefault(
@@ -202,12 +201,12 @@ class VoiceGateway:
             )
 
     def _on_media_lost(self, participant: Participant, reason: str) -> None:
-        """End the voice state of somebody whose media has failed. They must join again."""
+        """End the voice state of a user whose media has failed. They must join again."""
         logger.info("media lost user=%d why=%s", participant.user_id, reason)
         self._leave(participant.aggregate_id, participant.user_id, participant.session_id)
 
     def _on_media_crashed(self, participant: Participant) -> None:
-        """Let somebody reconnect whose voice process crashed.
+        """Let a user reconnect whose voice process crashed.
 
         The voice state stays, and the client gets a new token.
         """
@@ -219,7 +218,7 @@ class VoiceGateway:
         )
 
     def _set_streaming(self, participant: Participant, on: bool) -> None:
-        """Note in the voice state whether somebody shares a screen."""
+        """Record in the voice state whether a user shares a screen."""
         self._call(
             "set_streaming",
             participant.aggregate_id,
@@ -229,14 +228,14 @@ class VoiceGateway:
         )
 
     def _disconnect(self, participant: Participant, code: int) -> None:
-        """Remove somebody from the room first, then close their socket."""
+        """Remove a user from the room first, then close their socket."""
         self._remove(participant)
         if participant.connection is not None:
             connection, participant.connection = participant.connection, None
             connection.close(code)
 
     def _dismiss(self, participant: Participant) -> None:
-        """Remove somebody from the room who gets a new token, and close their socket."""
+        """Remove a user who is about to get a new token, and close their socket."""
         # In a cluster, the node that forwards the socket delays the close code.
         if participant.is_browser or self.node or participant.connection is None:
             self._disconnect(participant, DISCONNECTED)
@@ -246,10 +245,10 @@ class VoiceGateway:
         connection.dismiss()
 
     def _remove(self, participant: Participant) -> None:
-        """Remove a seat and its peer. It may be called again."""
+        """Remove a participant and its peer. Idempotent."""
         if self.participants.get(participant.session_id) is not participant:
             return
-        # Closing the peer still causes messages about the seat.
+        # Closing the peer still causes messages about the participant.
         participant.peer.close()
         self._participants.remove(participant)
         self.events.broadcast_leave(participant)
@@ -263,16 +262,16 @@ class VoiceGateway:
     def _call(
         self, name: str, aggregate_id: int, user_id: int, session_id: str, **extra: int
     ) -> None:
-        """Call an operation on a voice state. It does nothing if the connection is not current."""
+        """Call an operation on a voice state. No-op if the connection is outdated."""
         params = {"home_id": aggregate_id, "user_id": user_id, "session_id": session_id}
         call_in_background(self.runtime, name, **params, node=self.node, **extra)
 
-    # Rights
+    # Permissions
 
     def receive(
         self, aggregate: Aggregate | None, before: VisibilityIndex | None, commit: Commit
     ) -> None:
-        """Apply a commit. New rights are valid from the next packet on."""
+        """Apply a commit. New permissions are valid from the next packet on."""
         for entity in commit.save:
             if isinstance(entity, VoiceState):
                 self._expect_connection(entity)
@@ -299,7 +298,7 @@ class VoiceGateway:
             self.p2p.reconcile(commit.aggregate_id)
 
     def _on_aggregate_lost(self, aggregate_id: int) -> None:
-        """Handle an aggregate that was deleted, or whose copy is out of date."""
+        """Handle an aggregate that was deleted, or whose replica is out of date."""
         if not self.node:
             self._reconcile_all(aggregate_id)
             return
@@ -327,19 +326,19 @@ class VoiceGateway:
         self.p2p.reconcile(aggregate_id)
 
     def readmit(self) -> None:
-        """Send new tokens to people who must still connect. A new owner knows no older ones."""
+        """Reissue tokens for pending connections. A new leader doesn't know the old ones."""
         for (aggregate_id, user_id), (session_id, _, _) in self._waiting.items():
             self._call("readmit_voice", aggregate_id, user_id, session_id)
 
     def set_trusted(self, trusted: bool) -> None:
-        """Say whether the rights in this process are current. If not, nothing is forwarded."""
+        """Mark this process's permissions as current or stale. Stale ones stop all media."""
         if trusted != self._trusted:
             self._trusted = trusted
             for participant in self.participants.values():
                 self._apply_permissions(participant)
 
     def _expect_connection(self, state: VoiceState) -> None:
-        """Expect the connection of somebody who joined a channel."""
+        """Expect the connection of a user who joined a channel."""
         participant = self.participants.get(state.session_id)
         if state.node != self.node:
             self._waiting.pop((state.home_id, state.user_id), None)
@@ -351,7 +350,9 @@ class VoiceGateway:
                 self._waiting[key] = (state.session_id, state.channel_id, deadline)
 
     def _reconcile(self, participant: Participant, snapshot: Snapshot) -> None:
-        """Update the rights of a seat, or end it if its voice state has ended or moved."""
+        """Update the permissions of a participant, or end it if its voice state has ended or
+        moved.
+        """
         state = snapshot.voice_states.get(participant.user_id)
         if state is None or state.session_id != participant.session_id:
             self._disconnect(
@@ -368,7 +369,7 @@ class VoiceGateway:
     def _resolve_permissions(
         self, snapshot: Snapshot, state: VoiceState
     ) -> tuple[MediaPermissions, bool]:
-        """Return what somebody may do with media, and whether they may use voice activity."""
+        """Return what a user may do with media, and whether they may use voice activity."""
         wall_ms = self.runtime.wall_ms()
         vad = True
         member = snapshot.members.get(state.user_id)
@@ -378,7 +379,7 @@ class VoiceGateway:
         return MediaPermissions(*media_permissions(snapshot, state, wall_ms)), vad
 
     def _apply_permissions(self, participant: Participant) -> None:
-        """Apply the rights. Without voice activity, people are heard while their client says so."""
+        """Apply permissions. Push-to-talk users are heard only while flagged as speaking."""
         permissions = participant.permissions if self._trusted else NO_PERMISSIONS
         if not participant.vad and not participant.claims_speaking:
             permissions = permissions._replace(audio_in=False)
@@ -391,31 +392,31 @@ class VoiceGateway:
         state = aggregate.snapshot.voice_states.get(participant.user_id)
         return state if state is not None and state.session_id == participant.session_id else None
 
-    # Messages of clients
+    # Client messages
 
     def set_speaking(self, participant: Participant, speaking: int) -> None:
-        """Note whether somebody speaks (opcode 5). Priority needs PRIORITY_SPEAKER."""
+        """Record whether a user speaks (opcode 5). Priority needs PRIORITY_SPEAKER."""
         speaking &= (
             SPEAKING_FLAGS if participant.permissions.priority else SPEAKING_FLAGS & ~PRIORITY
         )
         participant.active_at = self.runtime.clock.now()
         participant.claims_speaking = bool(speaking)
-        # The media server measures the loudness of browsers itself.
+        # For browsers, the media server measures the audio level itself.
         if not participant.is_browser or not speaking:
             self.events.broadcast_speaking(participant, speaking)
         if not participant.vad:
             self._apply_permissions(participant)
 
     def label_streams(self, participant: Participant, kinds: Mapping[str, str]) -> None:
-        """Note which sections of a browser's offer are screens (opcode 12)."""
+        """Record which sections of a browser's offer are screens (opcode 12)."""
         participant.peer.label_streams(
             {mid: "screen" if kind == "screen" else "video" for mid, kind in kinds.items()}
         )
 
-    # Time
+    # Timers
 
     def detach(self, participant: Participant, connection: ParticipantConnection) -> None:
-        """Note that a seat has lost its socket. The client may resume."""
+        """Record that a participant has lost its socket. The client may resume."""
         if participant.connection is connection:
             participant.connection = None
             participant.detached_seq = participant.replay.last
@@ -423,9 +424,9 @@ class VoiceGateway:
             self.p2p.allow(participant, on=False)
 
     def sweep(self) -> None:
-        """Do what is due. Called each second.
+        """Run due timers. Called each second.
 
-        People who did not connect or come back leave voice. Idle people move to the AFK channel.
+        Users who did not connect or come back leave voice. Idle users move to the AFK channel.
         Rooms are told who watches which screen.
         """
         now = self.runtime.clock.now()
@@ -445,7 +446,7 @@ class VoiceGateway:
             self._move_idle(now)
 
     def _move_idle(self, now: float) -> None:
-        """Move people to the AFK channel who are silent and whose clients are idle."""
+        """Move users to the AFK channel who are silent and whose clients are idle."""
         for aggregate_id, participants in self._participants.aggregates().items():
             aggregate = self.runtime.aggregates.get(aggregate_id)
             guild = (

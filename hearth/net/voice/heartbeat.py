@@ -1,4 +1,4 @@
-"""The heartbeat from a node with voice to the owner. Its answers prove that rights are current."""
+"""A voice node's heartbeat to the leader. Responses prove that permissions are current."""
 
 import asyncio
 from collections.abc import Awaitable, Callable
@@ -10,19 +10,19 @@ from hearth.net.voice.dispatch import call_as_system
 from hearth.net.voice.gateway import VoiceGateway
 
 LEADER_TIMEOUT_S = 8.0
-"""Time without an owner after which rooms fall silent. A takeover takes about half of it."""
+"""Rooms are muted after this long without a leader. A failover takes about half as long."""
 
 ROUTE_REFRESH_INTERVAL_S = 2.0
-"""Time between two new passwords for connection tests."""
+"""How often connection test credentials are renewed."""
 
 DRAIN_POLL_INTERVAL_S = 0.02
-"""Time between two checks whether all rooms have moved."""
+"""Poll interval while waiting for rooms to move."""
 
 
 class VoiceNodeHeartbeat:
-    """Tells the owner of `node`.
+    """Reports `node` to the leader.
 
-    `wait_synced` waits until all commits that have arrived are applied.
+    `wait_synced` waits until all received commits are applied.
     """
 
     def __init__(
@@ -34,13 +34,13 @@ class VoiceNodeHeartbeat:
         self._valid_until = 0.0
 
     async def run(self) -> None:
-        """Send heartbeats until this task is cancelled."""
+        """Send heartbeats until this task is canceled."""
         while True:
             await self.send()
             await asyncio.sleep(HEARTBEAT_INTERVAL_S)
 
     async def renew_routes(self) -> None:
-        """Keep the passwords for connection tests valid until this task is cancelled."""
+        """Keep renewing the connection test credentials until canceled."""
         while True:
             routes = tuple(await self._gateway.probe_routes())
             self._node = replace(self._node, routes=routes, health=tuple(self._gateway.health()))
@@ -52,18 +52,18 @@ class VoiceNodeHeartbeat:
         sent_at = runtime.clock.now()
         has_standby: bool | None = await call_as_system(runtime, "hear_voice_node", self._node)
         if has_standby is not None:
-            # The answer has come after all earlier commits.
+            # The response is ordered after all earlier commits.
             await self._wait_synced()
             self._valid_until = sent_at + LEADER_TIMEOUT_S
             self.check()
         return bool(has_standby)
 
     def check(self) -> None:
-        """Silence all rooms while the owner's last answer is too old."""
+        """Mute all rooms while the leader's last response is too old."""
         self._gateway.set_trusted(self._gateway.runtime.clock.now() < self._valid_until)
 
     def expire(self) -> None:
-        """Silence all rooms until the owner answers again."""
+        """Mute all rooms until the leader responds again."""
         self._valid_until = 0.0
         self.check()
 

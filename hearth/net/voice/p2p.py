@@ -1,8 +1,8 @@
-"""Direct connections between the two browsers of a private call (decision 0032).
+"""Peer-to-peer connections between the two browsers in a DM call.
 
-Each person learns the other's network address, so the host and both people must allow it. The
-connection ends as soon as one of them withdraws, loses the socket, or may not stay. The server
-passes messages only to the other person. It neither stores nor logs them.
+Each user learns the other's IP address, so the operator and both users must opt in. The connection
+ends as soon as either user opts out, disconnects or loses access. The server relays signaling only
+to the other user, and neither stores nor logs it.
 """
 
 from __future__ import annotations
@@ -23,13 +23,13 @@ from hearth.runtime.runtime import Runtime
 logger = logging.getLogger(__name__)
 
 MAX_SIGNALS = 16
-"""Maximum descriptions and lists of candidates that each side may send for one connection."""
+"""Maximum descriptions and candidate lists per side and connection."""
 
 _encode = msgspec.json.Encoder().encode
 
 
 class P2pPair:
-    """A direct connection of two people. The first one makes the offer."""
+    """A P2P connection between two users. The first one makes the offer."""
 
     def __init__(self, id: int, first: Participant, second: Participant) -> None:
         self.id = id
@@ -37,15 +37,15 @@ class P2pPair:
         self.signal_counts = {first: 0, second: 0}
 
     def other(self, participant: Participant) -> Participant:
-        """Return the other person's seat."""
+        """Return the other user's participant."""
         return self.participants[1] if participant is self.participants[0] else self.participants[0]
 
 
 class P2pSignaling:
-    """The direct connections of this process, at most one in each private channel.
+    """This process's P2P connections, at most one per DM.
 
-    `enabled` says whether the host allows them. `participants` returns the seats of an aggregate by
-    user. `stun` lists the servers (RFC 7064) that browsers may ask for their public address.
+    `enabled` is the operator's setting. `participants` returns an aggregate's participants by user.
+    `stun` lists the servers (RFC 7064) that browsers may ask for their public address.
     """
 
     def __init__(
@@ -63,10 +63,10 @@ class P2pSignaling:
         self._pairs: dict[int, P2pPair] = {}
         self._ids = count(1)
         self._relationship_version = 0
-        """Counts blocked and unblocked people, to notice changes during an `await`."""
+        """Incremented on every block and unblock, to detect changes across an `await`."""
 
     def handle_signal(self, participant: Participant, signal: P2pSignal) -> None:
-        """Handle a message of a browser. Somebody who sends too many loses the connection."""
+        """Handle a signaling message. Sending too many ends the connection."""
         if isinstance(signal, AllowSignal):
             self.allow(participant, on=signal.on)
             return
@@ -81,12 +81,12 @@ class P2pSignaling:
         _send(pair.other(participant), signal)
 
     def allow(self, participant: Participant, *, on: bool) -> None:
-        """Note whether somebody allows a direct connection."""
+        """Record whether a user allows a direct connection."""
         participant.allows_p2p = on
         self.reconcile(participant.aggregate_id)
 
     def reconcile(self, aggregate_id: int) -> None:
-        """Start or end the direct connection of a private channel, whatever the rules say now."""
+        """Start or end a DM's P2P connection to match the current conditions."""
         pair, eligible = self._pairs.get(aggregate_id), self._eligible_pair(aggregate_id)
         if pair is not None and pair.participants != eligible:
             self._end(aggregate_id, pair)
@@ -95,7 +95,7 @@ class P2pSignaling:
             self._runtime.tasks.start(self._start(aggregate_id, eligible), name="direct")
 
     def apply_commit(self, commit: Commit) -> None:
-        """End the connection of two people if one blocks the other."""
+        """End the connection of two users if one blocks the other."""
         for entity in (*commit.save, *commit.delete):
             if isinstance(entity, Relationship):
                 self._relationship_version += 1
@@ -107,14 +107,13 @@ class P2pSignaling:
                         self.reconcile(aggregate_id)
 
     def _eligible_pair(self, aggregate_id: int) -> tuple[Participant, Participant] | None:
-        """Return the two people of a private channel if everything known here allows a
-        connection."""
+        """Return a DM's two participants if the in-memory checks allow a connection."""
         aggregate = self._runtime.aggregates.get(aggregate_id)
         snapshot = None if aggregate is None else aggregate.snapshot
         if not self._enabled or snapshot is None or snapshot.guild is not None:
             return None
         participants = self._participants(aggregate_id)
-        # People who are joining count as soon as others see them.
+        # Users who are joining count as soon as others see them.
         if len(participants) != 2 or participants.keys() != snapshot.voice_states.keys():
             return None
         for participant in participants.values():
@@ -166,6 +165,6 @@ class P2pSignaling:
 
 
 def _send(participant: Participant, d: Any) -> None:
-    """Send a message that is not repeated after a resume: the connection then starts again."""
+    """Send a message that is never replayed: a resume restarts the P2P connection."""
     if participant.connection is not None:
         participant.connection.write(b'{"op":%d,"d":%b}' % (P2P_OPCODE, _encode(d)))

@@ -1,6 +1,6 @@
-"""Messages by which two browsers set up a direct connection (decision 0032).
+"""Signaling messages for peer-to-peer calls between two browsers.
 
-They have an opcode of their own on the voice gateway, and the server passes most of them on.
+They have their own voice gateway opcode, and the server relays most of them.
 """
 
 from typing import Annotated, Literal
@@ -20,7 +20,7 @@ class AllowSignal(Struct, frozen=True, tag="allow"):
 
 
 class DescriptionSignal(Struct, frozen=True, tag="description"):
-    """An offer or an answer (RFC 8829) for the connection `id`."""
+    """An SDP offer or answer (RFC 8829) for the connection `id`."""
 
     id: int
     kind: Literal["offer", "answer"]
@@ -28,21 +28,21 @@ class DescriptionSignal(Struct, frozen=True, tag="description"):
 
 
 class P2pCandidate(Struct, frozen=True):
-    """An address of the sender (RFC 8839), for one section of the offer."""
+    """An ICE candidate (RFC 8839) for one section of the offer."""
 
     candidate: Annotated[str, Meta(max_length=512)]
     mid: Annotated[str, Meta(max_length=16)]
 
 
 class CandidatesSignal(Struct, frozen=True, tag="candidates"):
-    """Addresses of the sender for the connection `id`."""
+    """ICE candidates for the connection `id`."""
 
     id: int
     candidates: Annotated[list[P2pCandidate], Meta(max_length=16)]
 
 
 class FlowsSignal(Struct, frozen=True, tag="flows"):
-    """The media that arrives directly: sound, and video streams by their SSRC in the room."""
+    """The media received peer-to-peer: audio, and video streams by their room SSRC."""
 
     id: int
     sound: bool

@@ -1,6 +1,6 @@
-"""Seats: the voice sessions of this process.
+"""This process's voice participants.
 
-A seat is one user's place in one voice room. It survives a lost socket for a few seconds.
+A participant is one user's session in one voice room. It survives a lost socket for a few seconds.
 """
 
 from __future__ import annotations
@@ -33,20 +33,20 @@ class ParticipantConnection(Protocol):
 
 
 class ReplayBuffer:
-    """The numbered messages of a voice session. Unacknowledged ones are kept for a resume."""
+    """Buffers a voice session's unacknowledged messages for replay on resume."""
 
     __slots__ = ("_base", "_messages")
 
     MAX_MESSAGES = 256
-    """Maximum messages that are kept."""
+    """Maximum number of buffered messages."""
 
     def __init__(self) -> None:
         self._base = 0
-        """The number before the first message that is kept."""
+        """The sequence number just before the oldest buffered message."""
         self._messages: list[bytes] = []
 
     def append(self, op: int, d: bytes) -> bytes:
-        """Return a message with the next number. The first is 1."""
+        """Return the message with the next sequence number, starting at 1."""
         message = b'{"op":%d,"d":%b,"seq":%d}' % (op, d, self.last + 1)
         self._messages.append(message)
         if len(self._messages) > self.MAX_MESSAGES:
@@ -56,11 +56,11 @@ class ReplayBuffer:
 
     @property
     def last(self) -> int:
-        """The number of the newest message."""
+        """The newest sequence number."""
         return self._base + len(self._messages)
 
     def acknowledge(self, seq: int) -> None:
-        """Forget the messages up to `seq`: the client has them."""
+        """Discard acknowledged messages up to `seq`."""
         if self._base < seq <= self.last:
             del self._messages[: seq - self._base]
             self._base = seq
@@ -74,7 +74,7 @@ class ReplayBuffer:
 
 
 class Participant:
-    """One user's place in one voice room, with or without a socket."""
+    """One user's session in one voice room, with or without a socket."""
 
     def __init__(
         self,
@@ -95,20 +95,20 @@ class Participant:
         self.detached_at = now
         """When the socket was lost."""
         self.detached_seq = 0
-        """The number of the last message before that."""
+        """The last sequence number before the socket was lost."""
         self.user_agent = ""
         self.active_at = now
         """When the user last spoke."""
         self.is_browser = False
         """Whether the client is a browser. Otherwise it is a bot."""
         self.speaking = 0
-        """The speaking flags that others were told last."""
+        """The most recently broadcast speaking flags."""
         self.claims_speaking = False
         """Whether the client says that the user speaks, as with push-to-talk."""
         self.is_sharing_screen = False
         """Whether the user shares a screen."""
         self.watchers_changed = False
-        """Whether the room must be told who watches the user's screens."""
+        """Whether the user's screen share viewers need to be broadcast."""
         self.slots: dict[str, tuple[int, int]] = {}
         """MID of a section of the browser's offer → the user and the stream that it carries."""
         self.allows_p2p = False
@@ -131,7 +131,7 @@ class Participant:
 
 
 class ParticipantRegistry:
-    """All seats, found by voice session, by aggregate and user, or by peer of the media server."""
+    """All participants, indexed by session, by aggregate and user, and by media peer."""
 
     def __init__(self) -> None:
         self.by_session: dict[str, Participant] = {}
@@ -139,7 +139,6 @@ class ParticipantRegistry:
         self._by_peer: dict[MediaPeer, Participant] = {}
 
     def add(self, participant: Participant) -> None:
-        """Add a seat."""
         self.by_session[participant.session_id] = participant
         self._by_aggregate.setdefault(participant.aggregate_id, {})[participant.user_id] = (
             participant
@@ -147,7 +146,6 @@ class ParticipantRegistry:
         self._by_peer[participant.peer] = participant
 
     def remove(self, participant: Participant) -> None:
-        """Remove a seat."""
         del self.by_session[participant.session_id]
         del self._by_peer[participant.peer]
         by_user = self._by_aggregate[participant.aggregate_id]
@@ -156,19 +154,19 @@ class ParticipantRegistry:
             del self._by_aggregate[participant.aggregate_id]
 
     def aggregates(self) -> Mapping[int, Mapping[int, Participant]]:
-        """Return the seats of each aggregate, by user ID."""
+        """Return the participants of each aggregate, by user ID."""
         return self._by_aggregate
 
     def in_aggregate(self, aggregate_id: int) -> Mapping[int, Participant]:
-        """Return the seats of a guild or private channel, by user ID."""
+        """Return the participants of a guild or DM, by user ID."""
         return self._by_aggregate.get(aggregate_id, {})
 
     def for_peer(self, peer: MediaPeer) -> Participant | None:
-        """Return the seat of a peer of the media server."""
+        """Return the participant for a media peer."""
         return self._by_peer.get(peer)
 
     def others(self, participant: Participant) -> list[Participant]:
-        """Return the other seats of the same room."""
+        """Return the other participants of the same room."""
         return [
             other
             for other in self._by_aggregate.get(participant.aggregate_id, {}).values()

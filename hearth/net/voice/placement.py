@@ -1,4 +1,4 @@
-"""The owner's part of voice in a cluster: it watches the nodes, and keeps each room on one."""
+"""Room placement in a cluster: the leader monitors nodes and assigns each room to one."""
 
 import logging
 from collections.abc import Sequence
@@ -18,13 +18,13 @@ logger = logging.getLogger(__name__)
 
 
 class RoomPlacer:
-    """Places all rooms of `runtime`. `name` is that of the owner's node."""
+    """Assigns the rooms of `runtime` to nodes. `name` is the leader's node name."""
 
     def __init__(self, runtime: Runtime, name: str) -> None:
         self._runtime = runtime
         self._nodes = runtime.voice.nodes = VoiceNodeRegistry(name)
         self._dirty: set[int] = set()
-        """Aggregates whose rooms may belong elsewhere."""
+        """Aggregates whose rooms may need to move."""
         self._live_names: list[str] = []
         runtime.receivers.append(self._receive)
 
@@ -40,7 +40,7 @@ class RoomPlacer:
             self._dirty.add(commit.aggregate_id)
 
     def tick(self) -> None:
-        """Move the rooms that must move. Call this every `TICK_S`."""
+        """Reassign rooms as needed. Call this periodically."""
         nodes, was_new = self._nodes, self._nodes.is_new
         dirty, self._dirty = self._dirty, set()
         if nodes.tick():
@@ -60,7 +60,7 @@ class RoomPlacer:
             logger.info("voice nodes changed working=%s", ",".join(self._live_names))
 
     def _end_orphans(self) -> None:
-        """End adopted voice states whose gateway session is lost: no log-out would end them."""
+        """End adopted voice states whose gateway session is lost: no logout would end them."""
         aggregates = self._runtime.aggregates
         for aggregate_id in self._nodes.aggregates.keys() & aggregates.keys():
             snapshot = aggregates[aggregate_id].snapshot
@@ -77,7 +77,7 @@ class RoomPlacer:
                     call_in_background(self._runtime, "leave_voice", **params)
 
     async def probe_routes(self) -> Sequence[MediaRoute]:
-        """Return the ways to the node that gets the next room. Raises OSError if there is none."""
+        """Return the media routes of the node next in line. Raises OSError if there is none."""
         node = self._nodes.node(self._nodes.choose_node(None))
         if node is None:
             raise OSError('no node with the role "voice" runs')

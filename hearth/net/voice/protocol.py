@@ -1,7 +1,8 @@
-"""The protocol of one connection to the voice gateway, without I/O.
+"""Sans-I/O protocol for one voice gateway connection.
 
-(Discord topic "Voice connections", versions 4 to 9; discord-userdoccers, "Voice Connections".)
-`receive` handles one complete message, and `tick` the passing of time. Times are monotonic seconds.
+See Discord's topic "Voice connections", versions 4 to 9, and discord-userdoccers, "Voice
+Connections". `receive` handles one complete message, and `tick` handles timeouts. Times are
+monotonic seconds.
 """
 
 from typing import Any
@@ -13,7 +14,7 @@ from hearth.core.serialization import Snowflake
 from hearth.net.voice.p2p_signals import P2P_OPCODE, P2pSignal
 
 HEARTBEAT_INTERVAL_S = 13.75
-"""The heartbeat interval that clients are told."""
+"""The heartbeat interval announced to clients."""
 
 HEARTBEAT_TIMEOUT_S = HEARTBEAT_INTERVAL_S * 3
 """A client that sends no heartbeat for this time is disconnected."""
@@ -59,7 +60,7 @@ CLOSE_REASONS = {
 
 
 class VoiceClientInfo(Struct, array_like=True):
-    """A client of the voice gateway, as its upgrade request shows it. Nodes pass it on."""
+    """Client details from the upgrade request. Nodes forward them to each other."""
 
     ip: str
     """Its address, or empty if unknown."""
@@ -82,7 +83,7 @@ class VoiceIdentify(Struct, frozen=True):
 
 
 class VoiceResume(Struct, frozen=True):
-    """Opcode 7: continue a voice session after the message `seq_ack`."""
+    """Opcode 7: resume a voice session after the message `seq_ack`."""
 
     server_id: Snowflake
     session_id: str
@@ -92,8 +93,7 @@ class VoiceResume(Struct, frozen=True):
 
 
 class UdpProtocolData(Struct, frozen=True):
-    """A bot's choice of encryption. Its address is ignored, because its datagrams show the real
-    one."""
+    """A bot's encryption mode. Its address is ignored: its datagrams show the real one."""
 
     mode: str
     address: str = ""
@@ -116,7 +116,7 @@ class VoiceHeartbeat(Struct, frozen=True):
     nonce: int
     seq_ack: int | None = None
     is_object: bool = True
-    """Whether the answer is an object, as from version 8 on."""
+    """Whether the ack is an object, as it is since version 8."""
 
 
 class Speaking(Struct, frozen=True):
@@ -187,8 +187,7 @@ def _decode(form: Any, d: bytes) -> Any:
 
 
 class VoiceProtocol:
-    """The state of one connection: whether it has identified, its last heartbeat, and its rate
-    limit."""
+    """Per-connection state: identification, last heartbeat and rate limit."""
 
     __slots__ = (
         "_heartbeat_at",
@@ -209,7 +208,7 @@ class VoiceProtocol:
         self._message_count = 0
 
     def receive(self, text: bytes, now: float, *, binary: bool = False) -> VoiceAction | None:
-        """Return what to do about a message, or None for nothing."""
+        """Return the action for a message, if any."""
         if now - self._window_start >= RATE_WINDOW_S:
             self._window_start, self._message_count = now, 0
         self._message_count += 1

@@ -1,4 +1,4 @@
-"""Events of the media server, and the messages that people in a room get about each other."""
+"""Turns media server events into messages for a room's participants."""
 
 from collections.abc import Callable, Mapping
 from typing import Any
@@ -18,7 +18,7 @@ class RoomNotifier:
     """Tells clients who is in their room, who speaks, and who shows what.
 
     It is the media server's listener. `on_lost` and `on_crashed` are called when the media of a
-    seat ends, and `on_streaming` when somebody starts or stops to share a screen.
+    participant ends, and `on_streaming` when a user starts or stops to share a screen.
     """
 
     def __init__(
@@ -36,10 +36,10 @@ class RoomNotifier:
         self._on_crashed = on_crashed
         self._on_streaming = on_streaming
 
-    # People
+    # Users
 
     def broadcast_join(self, participant: Participant) -> None:
-        """Tell the others that somebody joined."""
+        """Tell the others that a user joined."""
         for other in self._participants.others(participant):
             other.send(CLIENTS_CONNECT, {"user_ids": [str(participant.user_id)]})
 
@@ -58,7 +58,7 @@ class RoomNotifier:
                 participant.send(VIDEO, self._video_payload(participant, other))
 
     def broadcast_leave(self, participant: Participant) -> None:
-        """Tell the others that somebody left."""
+        """Tell the others that a user left."""
         for other in self._participants.others(participant):
             if "pycord" in other.user_agent.lower():
                 # Pycord 2.8 stops reading its socket at opcode 13, unless that user's SSRC is 0.
@@ -71,21 +71,21 @@ class RoomNotifier:
                 other.watchers_changed = True
 
     def broadcast_speaking(self, participant: Participant, flags: int) -> None:
-        """Tell the others whether somebody speaks. The flags of muted people are ignored."""
+        """Tell the others whether a user speaks. The flags of muted users are ignored."""
         if participant.permissions.audio_in or not flags:
             participant.speaking = flags
             for other in self._participants.others(participant):
                 other.send(SPEAKING, _speaking_payload(participant))
 
     def broadcast_streams(self, publisher: Participant) -> None:
-        """Tell the room what somebody shows, and who watches their screens."""
+        """Tell the room what a user shows, and who watches their screens."""
         publisher.watchers_changed = False
         for other in (publisher, *self._participants.others(publisher)):
             if other.is_browser:
                 other.send(VIDEO, self._video_payload(other, publisher))
 
     def _video_payload(self, viewer: Participant, publisher: Participant) -> dict[str, Any]:
-        """Return all video of one person, with the sections of the viewer's offer that carry it."""
+        """Return all video of one user, with the sections of the viewer's offer that carry it."""
         videos = [stream for stream in publisher.peer.streams if stream.kind != "audio"]
         slots = {stream_key: mid for mid, stream_key in viewer.slots.items()}
         own = viewer is publisher
@@ -119,17 +119,16 @@ class RoomNotifier:
             if stream_key in other.slots.values()
         ]
 
-    # Events of the media server (`MediaListener`)
+    # `MediaListener` callbacks
 
     def on_speaking(self, peer: MediaPeer, flags: int) -> None:
-        """See the port."""
         participant = self._participants.for_peer(peer)
         if participant is not None:
             participant.active_at = self._now()
             self.broadcast_speaking(participant, flags)
 
     def on_streams_changed(self, peer: MediaPeer) -> None:
-        """See the port. Publishers are told too, because they need the SSRCs of their streams."""
+        """Notify the room, including publishers, who need their own streams' SSRCs."""
         participant = self._participants.for_peer(peer)
         if participant is None:
             return
@@ -142,7 +141,6 @@ class RoomNotifier:
     def on_slot_mapped(
         self, peer: MediaPeer, mid: str, user_id: int | None, ssrc: int, kind: MediaKind
     ) -> None:
-        """See the port."""
         participant = self._participants.for_peer(peer)
         if participant is None:
             return
@@ -173,20 +171,17 @@ class RoomNotifier:
                 publisher.watchers_changed = publisher.watchers_changed or kind == "screen"
 
     def on_demand(self, peer: MediaPeer, wanted: Mapping[int, int]) -> None:
-        """See the port."""
         participant = self._participants.for_peer(peer)
         if participant is not None:
             d: dict[str, Any] = {"any": 0, **{str(ssrc): each for ssrc, each in wanted.items()}}
             participant.send(MEDIA_SINK_WANTS, d)
 
     def on_lost(self, peer: MediaPeer, reason: str) -> None:
-        """See the port."""
         participant = self._participants.for_peer(peer)
         if participant is not None:
             self._on_lost(participant, reason)
 
     def on_crashed(self, peer: MediaPeer) -> None:
-        """See the port."""
         participant = self._participants.for_peer(peer)
         if participant is not None:
             self._on_crashed(participant)

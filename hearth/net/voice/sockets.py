@@ -1,4 +1,4 @@
-"""The common part of all sockets of the voice gateway: greeting, heartbeats, limits and closing."""
+"""Base class for voice gateway sockets: HELLO, heartbeats, limits and closing."""
 
 import asyncio
 
@@ -16,7 +16,7 @@ from hearth.net.voice.protocol import (
 )
 
 MAX_UNSENT_BYTES = 1 << 20
-"""Maximum bytes that wait to be sent. With more, the connection is closed."""
+"""The connection is closed if its write buffer exceeds this size."""
 
 DISMISS_DELAY_S = 0.5
 """Delay of close code 4014. discord.py can miss a new token that arrives together with it."""
@@ -43,7 +43,7 @@ class VoiceSocket(WebSocketConnection):
         self._check_heartbeat()
 
     def parse(self, message: WebSocketMessage) -> VoiceAction | None:
-        """Return what to do about a message, or None for nothing."""
+        """Return the action for a message, if any."""
         return self.protocol.receive(message.data, self._clock.now(), binary=message.binary)
 
     def connection_lost(self, exc: Exception | None) -> None:
@@ -52,18 +52,18 @@ class VoiceSocket(WebSocketConnection):
             self._timer.cancel()
 
     def write(self, data: bytes) -> None:
-        """Send one text message. Clients that read nothing are disconnected."""
+        """Send one text message. Clients that stop reading are disconnected."""
         if not self.transport.is_closing():
             self.transport.write(text_frame(data))
             if self.transport.get_write_buffer_size() > MAX_UNSENT_BYTES:
                 self.transport.abort()
 
     def send_control(self, op: int, d: bytes) -> None:
-        """Send a message without a number."""
+        """Send a message without a sequence number."""
         self.write(b'{"op":%d,"d":%b}' % (op, d))
 
     def acknowledge(self, heartbeat: VoiceHeartbeat) -> None:
-        """Answer a heartbeat."""
+        """Acknowledge a heartbeat."""
         self.send_control(
             HEARTBEAT_ACK,
             b'{"t":%d}' % heartbeat.nonce if heartbeat.is_object else b"%d" % heartbeat.nonce,
@@ -81,7 +81,7 @@ class VoiceSocket(WebSocketConnection):
         asyncio.get_running_loop().call_later(DISMISS_DELAY_S, self.close, protocol.DISCONNECTED)
 
     def on_close_frame(self, code: int) -> None:
-        """Answer the client's close frame."""
+        """Acknowledge the client's close frame."""
         self.transport.write(close_frame(code))
         self.transport.close()
 

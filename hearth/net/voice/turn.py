@@ -1,4 +1,4 @@
-"""Passwords for relays (TURN), which help browsers that cannot reach the media server otherwise."""
+"""TURN credentials for browsers that cannot reach the media server directly."""
 
 import base64
 import hashlib
@@ -8,21 +8,20 @@ from collections.abc import Sequence
 from hearth.core.voice.ports import IceServer
 
 CREDENTIAL_TTL_S = 86_400
-"""Lifetime of a relay's username and password, in seconds.
+"""Lifetime of TURN credentials, in seconds.
 
-Browsers need valid ones again when they change networks during a call, so the lifetime must be
-longer than calls are.
+Browsers reuse them when they switch networks mid-call, so they must outlast any call.
 """
 
 PROBE_TTL_S = 300
-"""The same for a test of the connection. It allows for clocks that differ by minutes."""
+"""Lifetime of connection test credentials. Tolerates minutes of clock skew."""
 
 GUEST = "guest"
-"""The name of people who are not logged in. Together they get one person's share of a relay."""
+"""The username for anonymous users, who share a single user's relay quota."""
 
 
 class TurnCredentials:
-    """The relays of this server, and the secret that it shares with them."""
+    """The configured TURN relays and their shared secret."""
 
     def __init__(self, urls: Sequence[str], secret: str) -> None:
         self._urls = tuple(urls)
@@ -31,9 +30,9 @@ class TurnCredentials:
     def servers(
         self, user: int | str, wall: float, ttl_s: int = CREDENTIAL_TTL_S
     ) -> list[IceServer]:
-        """Return the relays with a username and password for one person, or nothing without relays.
+        """Return the relays, if any, with credentials for one user.
 
-        They are valid for `ttl_s` seconds from `wall` on.
+        The credentials are valid for `ttl_s` seconds after `wall`.
         """
         if not self._urls:
             return []

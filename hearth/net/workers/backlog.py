@@ -1,44 +1,45 @@
-"""Lets the requests that have piled up in a worker reach a new owner a few at a time.
+"""Throttles the requests that piled up in a worker while there was no leader.
 
-Otherwise, the owner would answer all requests of one worker before the oldest one of the next.
+Otherwise, the new leader would serve one worker's whole backlog before the next worker's oldest
+request.
 """
 
 import asyncio
 from collections import deque
 
 MAX_IN_FLIGHT = 32
-"""Maximum open requests of one worker while the limit holds."""
+"""Maximum in-flight requests per worker while throttled."""
 
 CHECK_INTERVAL_S, MAX_CHECKS = 2.0, 6
-"""Time between two looks whether the limit still helps, and their maximum number."""
+"""How often, and at most how many times, to check whether throttling still helps."""
 
 
 class RequestBacklog:
-    """The requests that wait for a place, the oldest first."""
+    """Requests waiting for a slot, oldest first."""
 
     def __init__(self) -> None:
         self._waiting: deque[asyncio.Future[None]] = deque()
         self._free = 0
         self._has_progress = False
-        """Whether a request was answered since the last look."""
+        """Whether a request has completed since the last check."""
         self._timer: asyncio.TimerHandle | None = None
         self.empty = asyncio.Event()
-        """Set while no request waits."""
+        """Set while the queue is empty."""
         self.empty.set()
 
     @property
     def is_limited(self) -> bool:
-        """Whether a request needs a place."""
+        """Whether requests are being throttled."""
         return self._timer is not None
 
     def limit(self) -> None:
-        """Limit the requests until a look finds that none waits or moves, or until the last one."""
+        """Throttle until the queue is empty or stalled, or the checks run out."""
         self.lift()
         self._free = MAX_IN_FLIGHT
         self._schedule_check(MAX_CHECKS)
 
     def lift(self) -> None:
-        """End the limit, and let all waiting requests go on."""
+        """Stop throttling and release all waiting requests."""
         if self._timer is not None:
             self._timer.cancel()
         self._timer = None
@@ -46,7 +47,7 @@ class RequestBacklog:
             self.release()
 
     async def acquire(self) -> None:
-        """Wait for a place. Call `release` after the answer."""
+        """Wait for a slot. Call `release` after the response."""
         if self._free:
             self._free -= 1
             return
@@ -55,7 +56,7 @@ class RequestBacklog:
         await self._waiting[-1]
 
     def release(self) -> None:
-        """Give a place to the oldest request that still waits."""
+        """Pass the slot to the oldest waiting request."""
         self._has_progress = True
         self._free += 1
         while self._waiting and self._free:

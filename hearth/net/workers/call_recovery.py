@@ -1,6 +1,6 @@
-"""Gives a bot's new session the calls of a session that was lost with its worker (decision 0129).
+"""Moves a bot's voice calls to its new session after a worker crash.
 
-Libraries log in again by themselves, but they do not join their voice channels again.
+Libraries log in again automatically, but don't rejoin their voice channels.
 """
 
 import asyncio
@@ -29,7 +29,7 @@ class BotCallRecovery:
         successor.
         """
         self._new: set[Session] = set()
-        """Sessions that have just begun. An older one belongs to a second copy of its bot."""
+        """Sessions that have just started. An older one belongs to another instance of the bot."""
         gateway.on_bot_session = self._on_bot_session
         gateway.runtime.receivers.append(self._receive)
 
@@ -48,7 +48,7 @@ class BotCallRecovery:
     def _receive(
         self, aggregate: Aggregate | None, before: VisibilityIndex | None, commit: Commit
     ) -> None:
-        """Look at changed voice states too: a new owner can learn of a call after the log-in."""
+        """Check changed voice states too: a new leader may learn of a call after the login."""
         for entity in commit.save if self._new and not commit.is_presence else ():
             if isinstance(entity, VoiceState):
                 for session in self._gateway.hub.by_user.get(entity.user_id, ()):
@@ -63,7 +63,7 @@ class BotCallRecovery:
         self._candidates.setdefault(state.session, {})[state.home_id] = successor
 
     async def _claim(self, session_id: str) -> None:
-        """Pass the calls of a session on, unless it exists: a bot can run twice with one token."""
+        """Transfer a session's calls unless it still exists: a bot can run twice with one token."""
         exists = True
         try:
             with suppress(ApiError):

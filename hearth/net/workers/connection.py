@@ -1,6 +1,6 @@
-"""The connection between two processes: frames over a Unix socket or a link, in order.
+"""Ordered, framed messaging between two processes, over a Unix socket or the network.
 
-A frame has a kind, a number and data. A question waits for the answer with its number.
+A frame has a kind, a request number and a payload. Responses are matched to requests by number.
 """
 
 import asyncio
@@ -10,73 +10,75 @@ from enum import IntEnum
 from typing import cast
 
 _HEADER = struct.Struct(">IBI")
-"""The length of the data, the kind, and the number of a question."""
+"""Payload length, frame kind and request number."""
 
 MAX_UNSENT_BYTES = 256 << 20
-"""Unsent data at which a worker counts as stuck. Its wire is cut."""
+"""A worker with this much unsent data is considered stuck, and is disconnected."""
 
 CLOSE_TIMEOUT_S = 5.0
 """Time for the other side to read the last frames."""
 
 
 class FrameKind(IntEnum):
-    """The meaning of a frame."""
+    """The type of a frame."""
 
     ANSWER = 0
     FAILED = 1
-    """The answer to a question that ended in an error. The other side logged it."""
+    """The request failed. The remote side has logged the error."""
     HELLO = 2
-    """A worker names its number, and asks for the settings that the owner made at its start."""
+    """A worker sends its number and asks for the leader's startup settings."""
     CALL = 3
-    """Run an operation: the frame of `runtime.link`."""
+    """Run an operation. `runtime.rpc` defines the payload."""
     SNAPSHOT = 4
-    """Return an aggregate and follow it."""
+    """Fetch an aggregate and subscribe to its commits."""
     UNFOLLOW = 5
     COMMIT = 6
     FLUSH = 7
-    """Write read marks and mentions to SQL."""
+    """Write read states and mentions to SQL."""
     VANISHED = 8
-    """A client vanished without a goodbye."""
+    """A client dropped without closing its connection."""
     FIND = 9
-    """Describe a session, if the asked worker has it."""
+    """Describe a session, if the receiving worker has it."""
     TAKE = 10
     """Move sessions. Every worker gets this between the same two commits."""
     INHERIT = 11
-    """Bring these sessions to another worker, because theirs ends."""
+    """Move these sessions to another worker, because theirs is exiting."""
     LAST = 12
-    """Answer after the last commit if the server stops, or else with nothing."""
+    """Respond after the last commit if the server is stopping, or else with an empty payload."""
     HOLD = 13
-    """Ask nothing more until there is another owner. Answer once all questions are answered."""
+    """Hold new requests until there is a new leader. Respond once none are in flight."""
     UNREADY = 14
-    """Return why the server should get no requests now."""
+    """Return why the server is not ready, if it isn't."""
     REPORT = 15
     """Return the metrics of the whole server."""
     METRICS = 16
-    """Return the metrics of the asked worker."""
+    """Return the receiving worker's metrics."""
     KEEP = 17
-    """Do not delete a file."""
+    """Protect a file from garbage collection."""
     JOIN = 18
-    """The HELLO of a cluster. This kind and all up to LEFT but LOGGED are for clusters."""
+    """The cluster version of HELLO. The kinds from here to LEFT, except LOGGED, are
+    cluster-only.
+    """
     LOGGED = 19
-    """The commits of one batch of the message log, and its last row in the journal."""
+    """The commits of one message log batch, and its last row in the journal."""
     HEADS = 20
-    """The newest messages and the pins of channels. As a question: send those of some channels."""
+    """The newest messages and the pins of channels. As a request: send those of some channels."""
     DIGEST = 21
-    """Return the digest of the sessions that the asking worker has announced."""
+    """Return a digest of the sessions that the requesting worker has announced."""
     PRESENT = 22
     """Compare all sessions of a worker with those that it has announced."""
     VIEW = 23
-    """A member tells its workers where the owner is."""
+    """The node agent tells its workers where the leader is."""
     LOAD = 24
-    """A worker tells its member how it is."""
+    """A worker reports its status to the node agent."""
     LEFT = 25
-    """A person has no connection to this worker any more."""
+    """A user's last connection to this worker has closed."""
     READ = 26
-    """Read the message log: the frame of `reads`."""
+    """Read the message log. `log_reads` defines the payload."""
     JOB = 27
-    """Do a job for the owner of a cluster: the frame of `net/cluster/jobs.py`."""
+    """Run a job for the cluster leader. `net.cluster.jobs` defines the payload."""
     FOLLOW = 28
-    """Load aggregates of which the worker has copies, and follow them again."""
+    """Load aggregates of which the worker has replicas, and follow them again."""
     POSITION = 29
     """The position in a cluster's feed, after frames that did not concern this worker."""
 
@@ -85,17 +87,17 @@ _KINDS = {int(kind): kind for kind in FrameKind}
 
 
 class PeerClosedError(ConnectionError):
-    """The other worker has ended, or the wire was cut."""
+    """The peer has exited, or the connection was lost."""
 
 
 class RemoteError(Exception):
-    """The other worker could not answer because of an error."""
+    """The peer failed to handle the request."""
 
 
 class RpcConnection(asyncio.Protocol):
-    """One end of the connection. All frames of one step of the event loop are one write.
+    """One end of the connection. Frames are coalesced into one write per loop iteration.
 
-    `on_frame` is called for each frame that is no answer, in the order of sending.
+    `on_frame` is called in order for every frame except responses.
     """
 
     def __init__(
@@ -108,13 +110,13 @@ class RpcConnection(asyncio.Protocol):
         self._read_buffer = bytearray()
         self._write_buffer: list[bytes] = []
         self._flush_scheduled = False
-        """Whether the frames leave in the next step of the event loop."""
+        """Whether a flush is scheduled for the next event loop iteration."""
         self._timer: asyncio.TimerHandle | None = None
         self._flushed_at = 0.0
         self._last_request_id = 0
         self._pending: dict[int, asyncio.Future[bytes]] = {}
         self._idle = asyncio.Event()
-        """Set while no question is open."""
+        """Set while no request is in flight."""
         self._idle.set()
         self._closed = asyncio.Event()
         self.worker = 0
@@ -129,10 +131,10 @@ class RpcConnection(asyncio.Protocol):
     def send(
         self, kind: FrameKind, data: bytes = b"", request_id: int = 0, linger_s: float = 0.0
     ) -> None:
-        """Send a frame. Frames to a worker that has ended are dropped.
+        """Send a frame, or drop it if the peer has exited.
 
-        A frame with `linger_s` can wait for others, so that the last write was at least this long
-        ago. It never waits if another frame leaves.
+        With `linger_s`, the frame may be held for batching until that long after the previous
+        write. It goes out earlier if another frame does.
         """
         if not self.is_open:
             return
@@ -147,7 +149,7 @@ class RpcConnection(asyncio.Protocol):
             self._timer = loop.call_later(wait_s, self.flush)
 
     def flush_soon(self) -> None:
-        """Send all frames in the next step of the event loop, before work that is planned later."""
+        """Schedule a flush for the next loop iteration, ahead of work scheduled later."""
         if not self._flush_scheduled:
             self._flush_scheduled = True
             asyncio.get_running_loop().call_soon(self.flush)
@@ -155,12 +157,10 @@ class RpcConnection(asyncio.Protocol):
     def request(
         self, kind: FrameKind, data: bytes = b"", linger_s: float = 0.0
     ) -> asyncio.Future[bytes]:
-        """Send a question; return its answer, which can fail with `PeerClosedError` or
-        `RemoteError`.
+        """Send a request, which may be batched as in `send`, and return the response future.
 
-        The question can wait for other frames, like a frame of `send`.
-
-        Raises `PeerClosedError` if the wire is closed already, so that nothing was sent.
+        The future can fail with `PeerClosedError` or `RemoteError`. If the connection is already
+        closed, nothing is sent and `PeerClosedError` is raised immediately.
         """
         if not self.is_open:
             raise PeerClosedError
@@ -172,16 +172,16 @@ class RpcConnection(asyncio.Protocol):
         return response
 
     async def wait_idle(self) -> None:
-        """Wait until all questions are answered."""
+        """Wait until no request is in flight."""
         await self._idle.wait()
 
     def abort(self) -> None:
-        """Close the wire at once. Unsent frames are lost."""
+        """Close the connection at once. Unsent frames are lost."""
         if self._transport is not None:
             self._transport.abort()
 
     async def close(self) -> None:
-        """Close the wire after the other side has got all frames."""
+        """Close the connection once the peer has received all frames."""
         if self._transport is None:
             return
         self.flush()
@@ -193,7 +193,7 @@ class RpcConnection(asyncio.Protocol):
             self.abort()
 
     def flush(self) -> None:
-        """Send all waiting frames now."""
+        """Send all buffered frames now."""
         out, self._write_buffer, self._flush_scheduled = self._write_buffer, [], False
         if self._timer is not None:
             self._timer.cancel()
@@ -206,21 +206,20 @@ class RpcConnection(asyncio.Protocol):
         if transport.get_write_buffer_size() > MAX_UNSENT_BYTES:
             transport.abort()
 
-    # The transport's side
+    # Transport callbacks
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        """Keep the transport."""
         self._transport = cast(asyncio.Transport, transport)
 
     def connection_lost(self, exc: Exception | None) -> None:
-        """Fail all open questions."""
+        """Fail all in-flight requests."""
         pending, self._pending = self._pending, {}
         self._idle.set()
         self._closed.set()
         for response in pending.values():
             if not response.done():
                 response.set_exception(PeerClosedError())
-                response.exception()  # The asker may no longer wait, which is no error.
+                response.exception()  # The caller may have stopped waiting, which is fine.
         self._on_close(self)
 
     def data_received(self, data: bytes) -> None:

@@ -1,4 +1,4 @@
-"""The side of a worker that owns nothing: it asks the owner, and follows the owner's commits."""
+"""The follower side of worker RPC: sends requests to the leader and receives its commits."""
 
 import asyncio
 import logging
@@ -34,19 +34,19 @@ _decode = msgspec.msgpack.decode
 _decode_logged = msgspec.msgpack.Decoder(tuple[int, list[bytes]]).decode
 
 FAILOVER_TIMEOUT_S = 30.0
-"""Time for which calls wait for a new owner."""
+"""How long calls wait for a new leader."""
 
 STATUS_TIMEOUT_S = 10.0
-"""Time for the owner to tell how it is. A call can take longer."""
+"""Timeout for status requests. Calls may take longer."""
 
 TRANSFER_TIMEOUT_S = 25.0
-"""Time for the owner to find or move sessions. The other workers have less."""
+"""Timeout for the leader to find or move sessions. Its own timeout for workers is shorter."""
 
 STOP_TIMEOUT_S = 20.0
-"""Time for which this worker waits until the owner has stopped."""
+"""How long to wait for the leader to stop."""
 
 BACKLOG_SEND_TIMEOUT_S, BACKLOG_RESPONSE_TIMEOUT_S = 5.0, 2.0
-"""Maximum times for which other work waits until the backlog is sent, and until it is answered.
+"""How long other work waits for the backlog to be sent, and to complete.
 
 That work announces presences, which other workers remove after `OFFLINE_DELAY_S`.
 """
@@ -54,33 +54,33 @@ That work announces presences, which other workers remove after `OFFLINE_DELAY_S
 RETRY_DELAY_S = 0.02
 
 PRESENCE_LINGER_S = 0.02
-"""Time for which presences of new sessions are gathered, so that they wake the owner less often."""
+"""Batching window for new sessions' presences, to wake the leader less often."""
 
 ERROR_DELAY_S = 1.0
-"""Pause after an unexpected error, before the next attempt to go on with an owner."""
+"""Delay before reconnecting to a leader after an unexpected error."""
 
 
 class FailoverGap(Struct, frozen=True):
-    """The time in which a worker had no owner."""
+    """What a worker missed while it had no leader."""
 
     complete: bool
-    """Whether the worker gets every commit of the present owner."""
+    """Whether the worker gets every commit of the current leader."""
     is_new: bool = True
-    """Whether the owner is another one than before."""
+    """Whether the leader has changed."""
     missed: Sequence[Commit] = ()
-    """Events of messages that former owners stored, but did not send."""
+    """Message events that previous leaders stored but never sent."""
     unrecoverable: Collection[int] = ()
-    """Aggregates with missed events that nobody can repeat."""
+    """Aggregates with missed events that cannot be replayed."""
     rows: tuple[int, int] | None = None
-    """On one machine: the worker lacks the journal's rows after the first, up to the second."""
+    """Single machine only: the missed journal rows, as (exclusive start, inclusive end)."""
 
 
 class LeaderClient:
-    """The wire to the owner at `path`, for the worker `number`, whose version has `migrations`.
+    """Worker `number`'s connection to the leader at `path`.
 
-    It is also the placement of this worker, because the owner has every aggregate. Commits arrive
-    on `bus`. If the owner ends, the line connects to the next one, and holds its commits back until
-    `compare` has compared all copies with it.
+    It doubles as the worker's placement, because the leader owns every aggregate. Commits arrive on
+    `bus`. If the leader exits, the follower connects to the next one and holds back its commits
+    until all replicas are resynced. `migrations` is this version's migration count.
     """
 
     def __init__(
@@ -95,39 +95,39 @@ class LeaderClient:
         self._connected = asyncio.Event()
         self._backlog = RequestBacklog()
         self._buffered: list[Commit | Callable[[], None]] | None = None
-        """Commits of a new owner, and turns between them, that wait for `compare`."""
+        """A new leader's commits and barriers, held back until the resync is done."""
         self._buffered_by_aggregate: dict[int, list[Commit]] = {}
         self._missed = False
-        """Whether commits were held for an owner that has ended meanwhile."""
+        """Whether commits were held for a leader that has since exited."""
         self._row = NO_ROW
-        """The last row of the journal whose events this worker has."""
+        """The last journal row whose events this worker has."""
         self._synced = asyncio.Event()
         """Set while nothing is held."""
         self._synced.set()
         self._task: asyncio.Task[None] | None = None
-        """Looks for the next owner, and compares all copies with it."""
+        """Finds the next leader and resyncs all replicas with it."""
         self._resync_task: asyncio.Task[None] | None = None
         self._closing = False
         self._draining_connection: RpcConnection | None = None
-        """The wire of the last owner that has announced its end."""
+        """The connection to the last leader that announced its shutdown."""
         self.has_crashed = False
-        """Whether the owner before the present one ended without announcing it."""
+        """Whether the previous leader exited without notice."""
         self.has_announced = True
-        """Whether the present owner was told all sessions of this worker."""
+        """Whether all of this worker's sessions were announced to the current leader."""
         self._damaged: list[tuple[int, int]] = []
         self.metrics: Callable[[], str] = str
         """Returns the metrics of this process."""
         self.revoke: Callable[[Commit], None] = lambda commit: None
-        """Forgets revoked tokens at once, also while commits wait."""
+        """Evicts revoked tokens immediately, even while commits are held back."""
         self.on_join: Callable[[], frozenset[int]] = frozenset
-        """Called before an owner is greeted. Returns the keys of all copies."""
+        """Called before sending HELLO. Returns the IDs of all replicas."""
         self.info = LeaderInfo("", has_voice=False, complete=False)
-        """The last owner's facts."""
+        """The latest leader's startup info."""
         self.transfers: SessionTransfers | None = None
         self._resync: Callable[[], Awaitable[None]] | None = None
 
     async def connect(self) -> None:
-        """Connect to the owner, as soon as there is one."""
+        """Connect to the leader, as soon as there is one."""
         while not self._closing:
             delay_s = RETRY_DELAY_S
             try:
@@ -143,14 +143,14 @@ class LeaderClient:
                 pass
             except Exception:
                 self._connection.abort()
-                if self._resync is None:  # The start fails, and the launcher notices that.
+                if self._resync is None:  # Startup fails, which the supervisor notices.
                     raise
                 logger.exception("leader not reached worker=%d", self.number)
                 delay_s = ERROR_DELAY_S
             await asyncio.sleep(delay_s)
 
     async def _handshake(self) -> LeaderInfo:
-        """Try once to open the wire. Raises OSError."""
+        """Try once to open the connection. Raises OSError."""
         self._connection = await self._connect_local()
         self.on_join()
         hello = SUPPORTS_BATCHES + self.number.to_bytes(2)
@@ -164,22 +164,22 @@ class LeaderClient:
         return RpcConnection(self._on_frame, self._on_close)
 
     def follow(self, resync: Callable[[], Awaitable[None]]) -> None:
-        """Connect to each next owner from now on, and `resync` all copies with its data."""
+        """From now on, reconnect to each new leader and `resync` all replicas with it."""
         self._resync = resync
-        if not self._connection.is_open:  # The first owner has ended meanwhile.
+        if not self._connection.is_open:  # The first leader has already exited.
             self._start_reconnect(resync)
 
     async def close(self) -> None:
-        """End the wire for good, once the owner has got everything."""
+        """Flush the connection and close it for good."""
         self._closing = True
         await self._connection.close()
 
     async def wait_synced(self) -> None:
-        """Wait until no commit waits for `compare`."""
+        """Wait until no commits are held back."""
         await self._synced.wait()
 
     async def wait_for_backlog(self) -> None:
-        """Wait until the owner has answered the calls that have piled up, but not for long."""
+        """Wait briefly for the leader to work through the backlog."""
         for done, timeout_s in (
             (self._backlog.empty.wait, BACKLOG_SEND_TIMEOUT_S),
             (self._connection.wait_idle, BACKLOG_RESPONSE_TIMEOUT_S),
@@ -189,7 +189,7 @@ class LeaderClient:
                     await done()
 
     def gap(self) -> FailoverGap:
-        """Return what happened while this worker had no owner."""
+        """Return what happened while this worker had no leader."""
         complete, rows = self.info.complete and not self._missed, (self._row, self.info.row)
         if NO_ROW in rows or self._row == self.info.row:
             return FailoverGap(complete)
@@ -197,22 +197,23 @@ class LeaderClient:
         return FailoverGap(complete and self.info.migrations == self._migrations, rows=rows)
 
     def buffered_commits(self, aggregate_id: int) -> Sequence[Commit]:
-        """Return the commits of an aggregate that wait for `compare`."""
+        """Return an aggregate's held-back commits."""
         return self._buffered_by_aggregate.get(aggregate_id, ())
 
     def mark_resynced(self) -> None:
-        """Note that all copies go on with the present owner."""
+        """Mark all replicas as synced with the current leader."""
         self._missed, self._row = False, self.info.row
 
     @property
     def has_fingerprints(self) -> bool:
-        """Whether the owner sends fingerprints that this version can compare."""
+        """Whether the leader sends fingerprints that this version can compare."""
         return self.info.form == fingerprint_format()
 
     async def refollow(self, aggregate_ids: list[int], *, is_urgent: bool) -> None:
-        """Return once the fingerprints of these aggregates were on the bus. Raises `ApiError`.
+        """Wait until these aggregates' fingerprints have been published. Raises `ApiError`.
 
-        Deleted aggregates have none. Without `has_fingerprints`, `compare` has left nothing to do.
+        Deleted aggregates have none. Without `has_fingerprints`, the resync has already done the
+        work.
         """
         while True:
             try:
@@ -231,15 +232,15 @@ class LeaderClient:
                 raise ApiError(SHUTTING_DOWN, headers={"Retry-After": "1"}) from None
 
     def unfollow(self, aggregate_ids: Iterable[int]) -> None:
-        """Let the owner forget that this worker follows these aggregates."""
+        """Unsubscribe from these aggregates."""
         self._connection.send(FrameKind.UNFOLLOW, _encode(list(aggregate_ids)))
 
     def report_lost_client(self, user_id: int, last_seen: float) -> None:
-        """Tell the owner of a client that vanished; see `runtime.activity`."""
+        """Report a dropped client to the leader; see `runtime.activity`."""
         self._connection.send(FrameKind.VANISHED, _encode((user_id, last_seen)))
 
     def report_damaged(self, location: tuple[int, int]) -> None:
-        """Let this owner and each later one read a damaged message, so that they report it."""
+        """Have this leader and every later one read a corrupt message, so they report it."""
         self._damaged.append(location)
         self._send_damaged([location])
 
@@ -248,26 +249,26 @@ class LeaderClient:
             self._connection.send(FrameKind.READ, _encode(FetchRead(damaged)))
 
     async def flush(self) -> None:
-        """Let the owner write all read marks to SQL."""
+        """Ask the leader to flush all read states to SQL."""
         await self._request(FrameKind.FLUSH)
 
     async def hand_over(self, sessions: bytes) -> None:
-        """Let another worker bring these sessions to itself."""
+        """Ask for another worker to adopt these sessions."""
         await self._request(FrameKind.INHERIT, sessions, retry=False, timeout_s=TRANSFER_TIMEOUT_S)
 
     async def wait_for_shutdown(self) -> bool:
-        """Wait for the last commit if the server stops; return False if only this worker does."""
+        """Wait for the last commit on shutdown; return False if only this worker is stopping."""
         try:
             return bool(await self._request(FrameKind.LAST, timeout_s=STOP_TIMEOUT_S))
         except ApiError:
             return False
 
     async def retain_blob(self, hash: bytes) -> None:
-        """Let the owner keep a file."""
+        """Ask the leader to protect a file from garbage collection."""
         await self._request(FrameKind.KEEP, hash)
 
     async def unready_reason(self) -> str | None:
-        """Return why the server should get no requests now."""
+        """Return why the server is not ready, if it isn't."""
         if not self._connected.is_set():
             return "no owner"
         return (await self._request(FrameKind.UNREADY, timeout_s=STATUS_TIMEOUT_S)).decode() or None
@@ -276,15 +277,15 @@ class LeaderClient:
         """Return the metrics of the whole server."""
         return (await self._request(FrameKind.REPORT, timeout_s=STATUS_TIMEOUT_S)).decode()
 
-    # The placement and the link: see `core.ports.processes`
+    # `Placement` and `RpcClient` implementation
 
     def leader_for(self, aggregate_id: int) -> "LeaderClient":
-        """Return this line: no aggregate is here."""
+        """Return this follower, because every aggregate is remote."""
         return self
 
     @property
     def is_synced(self) -> bool:
-        """Whether the copies follow an owner whose stored forms this version knows."""
+        """Whether the replicas follow a leader whose storage formats this version can read."""
         is_known = self.info.migrations == self._migrations
         return is_known and self._buffered is None and self._connected.is_set()
 
@@ -298,11 +299,10 @@ class LeaderClient:
         reason: str | None,
         uploads: Sequence[Upload] = (),
     ) -> OperationResult:
-        """Run an operation in the owner.
+        """Run an operation in the leader.
 
-        If the owner ends during the call, operations that change nothing run again in the next
-        owner, and so do messages with an enforced nonce. Others are refused with a 503, because
-        they may have taken effect.
+        If the leader exits mid-call, read-only operations and messages with an enforced nonce are
+        retried on the next leader. Other calls fail with a 503, because they may have taken effect.
         """
         frame = rpc.encode_call(name, caller, params, body, query, reason, uploads)
         operation = OPERATIONS.get(name)
@@ -315,7 +315,7 @@ class LeaderClient:
                 FrameKind.CALL, frame, retry=retry, linger_s=linger_s, is_request=is_request
             )
         except ApiError:
-            if is_presence:  # The next owner gets all presences anyway.
+            if is_presence:  # The next leader gets all presences anyway.
                 return OperationResult(None, None)
             raise
         return rpc.decode_result(name, response)
@@ -323,20 +323,20 @@ class LeaderClient:
     async def count(
         self, name: str, caller: Principal, params: dict[str, int | str]
     ) -> RateLimitStatus | None:
-        """Count a call in the owner, without running it."""
+        """Charge a call to its rate limit in the leader without running it."""
         response = await self._request(
             FrameKind.CALL, rpc.encode_count(name, caller, params), is_request=True
         )
         return rpc.decode_result(name, response).limit
 
     async def snapshot(self, aggregate_id: int) -> Snapshot | None:
-        """Return the owner's snapshot of an aggregate, and follow the aggregate."""
+        """Return the leader's snapshot of an aggregate, and follow the aggregate."""
         return rpc.decode_snapshot(
             await self._request(FrameKind.SNAPSHOT, aggregate_id.to_bytes(8))
         )
 
     async def read(self, kind: FrameKind, data: bytes) -> bytes:
-        """Ask the present owner about the message log. Raises `LeaderChangedError`."""
+        """Read the message log through the current leader. Raises `LeaderChangedError`."""
         try:
             if self.is_synced:
                 return await self._connection.request(kind, data)
@@ -356,10 +356,10 @@ class LeaderClient:
         linger_s: float = 0.0,
         is_request: bool = False,
     ) -> bytes:
-        """Ask the owner, and wait `timeout_s` for its answer; `retry` if the owner ends meanwhile.
+        """Send a request and wait `timeout_s` for the response; `retry` if the leader exits.
 
-        A call has no limit: if it were cut off, nobody would know whether it took effect. Requests
-        of clients wait in the backlog of a new owner.
+        Operation calls have no timeout, because their outcome would be unknown. Client requests are
+        throttled through the backlog after a leader change.
         """
         try:
             while True:
@@ -392,26 +392,26 @@ class LeaderClient:
         raise ApiError(SHUTTING_DOWN, headers={"Retry-After": "1"})
 
     async def _wait_for_leader(self) -> None:
-        """Wait for the next owner. Raises TimeoutError if that is useless."""
+        """Wait for the next leader. Raises TimeoutError if none can be expected."""
         await self._connected.wait()
 
-    # Sessions that move: see `transfers.Others`
+    # Session transfers (see `session_transfer`)
 
     async def find_session(self, session_id: str) -> bytes:
-        """Return what the worker that has a session says about it, or nothing."""
+        """Return a session's description from the worker that has it, or empty bytes."""
         return await self._request(
             FrameKind.FIND, session_id.encode(), timeout_s=TRANSFER_TIMEOUT_S
         )
 
     async def run_barrier(self, barrier: TransferBarrier) -> bytes:
-        """Let all workers take a turn; return what the old worker hands over, or nothing."""
+        """Send a barrier to all workers; return the source worker's payload, if any."""
         response = await self._request(
             FrameKind.TAKE, _encode(barrier), retry=False, timeout_s=TRANSFER_TIMEOUT_S
         )
-        await self._synced.wait()  # This worker's own turn can still wait for `compare`.
+        await self._synced.wait()  # This worker's own barrier may still be held back by a resync.
         return response
 
-    # The wire
+    # Connection handling
 
     def _on_frame(
         self, connection: RpcConnection, kind: FrameKind, number: int, data: bytes
@@ -430,7 +430,7 @@ class LeaderClient:
         elif kind is FrameKind.METRICS:
             connection.send(FrameKind.ANSWER, self.metrics().encode(), number)
         elif self.transfers is None:
-            # A worker that starts has no sessions, and cannot inherit any yet.
+            # A starting worker has no sessions, and cannot adopt any yet.
             connection.send(
                 FrameKind.FAILED if kind is FrameKind.INHERIT else FrameKind.ANSWER, b"", number
             )
@@ -463,7 +463,7 @@ class LeaderClient:
         self._row = max(self._row, row)
 
     def _run_in_order(self, step: Callable[[], None]) -> None:
-        """Do something after all commits so far."""
+        """Run a callback after all commits received so far."""
         if self._buffered is None:
             step()
         else:
@@ -486,7 +486,7 @@ class LeaderClient:
                 self._find_later(connection, transfers, number, session_id), name="find"
             )
         else:
-            # At once: the next frame can be the turn in which the session leaves.
+            # Respond now: the next frame may be the barrier that moves the session away.
             connection.send(FrameKind.ANSWER, transfers.describe(session_id), number)
 
     async def _find_later(
@@ -515,7 +515,7 @@ class LeaderClient:
         self._backlog.lift()
         self.has_crashed = connection is not self._draining_connection
         if self._resync_task is not None:
-            self._resync_task.cancel()  # It would wait for answers of the owner that has ended.
+            self._resync_task.cancel()  # It would wait forever for responses from the dead leader.
         if self._task is None and not self._closing and self._resync is not None:
             self._start_reconnect(self._resync)
 
@@ -524,7 +524,7 @@ class LeaderClient:
         self._task = asyncio.get_running_loop().create_task(self._reconnect(resync), name="owner")
 
     async def _reconnect(self, resync: Callable[[], Awaitable[None]]) -> None:
-        """Continue with the next owner."""
+        """Continue with the next leader."""
         self._synced.clear()
         while not self._connection.is_open:
             self.has_announced = False
@@ -544,7 +544,7 @@ class LeaderClient:
         self._flush_buffer()
 
     def _start_buffering(self) -> None:
-        """Let commits wait from now on. Those of an owner that ended meanwhile are forgotten."""
+        """Start holding back commits, and discard those of a leader that has since exited."""
         changes = (
             each for each in self._buffered or () if not isinstance(each, Commit) or not each.loaded
         )
@@ -563,5 +563,5 @@ class LeaderClient:
 
 
 def _is_idempotent(body: Struct | None) -> bool:
-    """Return whether a request takes effect only once, however often it is sent."""
+    """Return whether a request is idempotent."""
     return bool(getattr(body, "enforce_nonce", False) and getattr(body, "nonce", None))

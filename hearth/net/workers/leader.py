@@ -1,4 +1,4 @@
-"""The owner's side: answers the questions of the other workers, and tells them every commit."""
+"""The leader side of worker RPC: serves followers' requests and broadcasts commits."""
 
 import asyncio
 import logging
@@ -49,58 +49,61 @@ _decode = msgspec.msgpack.decode
 
 
 STOP_TIMEOUT_S = 5.0
-"""Time for the other workers to finish their requests when the server stops, and then to end."""
+"""How long workers get to drain their requests on shutdown, and then to exit."""
 
 DRAIN_TIMEOUT_S = 20.0
-"""Time for running calls of the other workers to finish before another owner follows."""
+"""How long workers' in-flight calls get to finish before a leader change."""
 
 TRANSFER_GRACE_S = 1.0
-"""Time after which sessions that are still moving wait for the next owner."""
+"""After this long, unfinished session transfers are left to the next leader."""
 
 JOIN_TIMEOUT_S = 10.0
-"""Time within which workers must find a new owner. Later ones lose their sessions."""
+"""Workers that take longer than this to find a new leader lose their sessions."""
 
 TRANSFER_TIMEOUT_S = 20.0
-"""Time for the other workers to find a session or to give it away. Only a stuck one needs it."""
+"""Timeout for workers to find or release a session. Only a stuck worker reaches it."""
 
 STOP_NOTICE_TIMEOUT_S = 5.0
-"""Time within which all workers are told that the server stops."""
+"""All workers learn of a shutdown within this time."""
 
 
 PRESENCE_LINGER_S = 0.05
-"""Time for which presences are gathered. If many people log in, each would wake every worker."""
+"""Batching window for presences. In a login burst, each one would wake every worker."""
 
 SUPPORTS_BATCHES = b"\0"
-"""Precedes the two bytes of `HELLO` if a worker reads `LOGGED`. The number stays the same."""
+"""Prefixed to the two bytes of `HELLO` by workers that support `LOGGED`.
+
+It leaves the number's value unchanged.
+"""
 
 NO_ROW = -1
-"""In place of a row of the journal, if the owner's version names none."""
+"""Placeholder for leaders whose version sends no journal row."""
 
 
 class LeaderInfo(Struct, array_like=True):
-    """Facts from the owner's start that the other workers need."""
+    """Leader startup info that the other workers need."""
 
     origin: str
     has_voice: bool
     complete: bool
-    """Whether the worker gets every commit of this owner."""
+    """Whether the worker gets every commit of this leader."""
     migrations: int = 0
-    """The number of migrations of the owner's version. Owners that answer no reads send none."""
+    """The leader's migration count. Omitted by versions that don't serve log reads."""
     form: bytes = b""
-    """The form of the owner's fingerprints, if it sends any."""
+    """The leader's fingerprint format, if it sends fingerprints."""
     row: int = NO_ROW
-    """On one machine: the row of the journal after which the worker gets every batch."""
+    """On one machine: the journal row after which the worker gets every batch."""
 
 
 class RefollowRequest(Struct, array_like=True):
-    """The question `FOLLOW`. A client waits for an urgent one."""
+    """A `FOLLOW` request. It is urgent if a client is waiting."""
 
     keys: list[int]
     is_urgent: bool
 
 
 class LeaderBus(MemoryBus):
-    """Hands each commit to this process, and to all other workers in the same order."""
+    """Delivers commits to this process and to all other workers in the same order."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -108,31 +111,31 @@ class LeaderBus(MemoryBus):
         self.followers: dict[int, set[RpcConnection]] = {}
         """The workers that follow each aggregate."""
         self.supports_batches: WeakSet[RpcConnection] = WeakSet()
-        """The workers that get each batch of the message log as one frame, with its row."""
+        """The workers that get each message log batch as one frame, with its row."""
         self.row = 0
-        """The last row of the journal whose events are published."""
+        """The last journal row whose events are published."""
         self._logged: list[bytes] | None = None
 
     def publish(self, commit: Commit) -> None:
-        """Hand `commit` to everybody."""
+        """Deliver `commit` to all subscribers."""
         if self._has_followers():
-            # First, because a subscriber can publish another commit at once.
+            # Send first, because a subscriber may publish another commit synchronously.
             self._send(commit, PRESENCE_LINGER_S if commit.is_presence else 0.0)
         super().publish(commit)
 
     def follow(self, aggregate_id: int, connection: RpcConnection) -> None:
-        """Note that a worker has a copy of an aggregate."""
+        """Record that a worker has a replica of an aggregate."""
         self.followers.setdefault(aggregate_id, set()).add(connection)
 
     def unfollow(self, aggregate_id: int, connection: RpcConnection) -> None:
-        """Note that a worker has no copy of an aggregate any more."""
+        """Record that a worker has dropped its replica of an aggregate."""
         followers = self.followers.get(aggregate_id, set[RpcConnection]())
         followers.discard(connection)
         if not followers:
             self.followers.pop(aggregate_id, None)
 
     def publish_loaded(self, aggregate: Aggregate) -> None:
-        """Let the other workers compare their copies with an aggregate that was just read."""
+        """Send a freshly loaded aggregate's fingerprint, so workers can verify their replicas."""
         snapshot = aggregate.snapshot
         if snapshot is not None and self._has_followers():
             counts = [thread.count for thread in snapshot.threads.values()]
@@ -142,11 +145,11 @@ class LeaderBus(MemoryBus):
     def begin_batch(
         self, log: MessageLog, results: Sequence[tuple[LogEntry, Exception | None]]
     ) -> None:
-        """Collect the commits of a batch that the log has written, until `end_batch`."""
+        """Buffer the commits of a written log batch until `end_batch`."""
         self.row, self._logged = max(self.row, *(entry.row for entry, _ in results)), []
 
     def end_batch(self) -> None:
-        """Send the collected commits in one frame, so a worker has all of a row or nothing."""
+        """Send the buffered commits in one frame, so workers receive a row atomically."""
         if self._logged is None:  # The hooks also run to wake the journal's consumers.
             return
         data, self._logged = _encode((self.row, self._logged)), None
@@ -154,7 +157,7 @@ class LeaderBus(MemoryBus):
             if connection in self.supports_batches:
                 connection.send(
                     FrameKind.LOGGED, data, linger_s=PRESENCE_LINGER_S
-                )  # It waits only without commits.
+                )  # Only frames without commits may linger.
 
     def _has_followers(self) -> bool:
         return bool(self.connections)
@@ -172,10 +175,11 @@ class LeaderBus(MemoryBus):
 
 
 class Leader:
-    """The socket at `path`, and the workers that are connected to it.
+    """Listens at `path` and serves the connected workers.
 
-    The metadata have this number of `migrations`. `count` counts a user's request, `metrics`
-    returns those of this process, and `unready` returns why the server should get no requests now.
+    `migrations` is the metadata store's migration count. `count` charges a request to a user's rate
+    limit, `metrics` returns this process's metrics, and `unready` returns why the server is not
+    ready.
     """
 
     def __init__(
@@ -204,34 +208,34 @@ class Leader:
         self._metrics = metrics
         self._unready = unready
         self._may_have_committed = False
-        """Whether this owner may have committed something."""
+        """Whether this leader may have committed something."""
         self._serving = asyncio.Event()
         self._stopping = asyncio.Event()
         """Set when the whole server stops."""
         self._drained: set[RpcConnection] = set()
-        """Workers that have finished their requests because the server stops."""
+        """Workers that have drained their requests for shutdown."""
         self._leaving: WeakSet[RpcConnection] = WeakSet()
-        """Workers that give their sessions away."""
+        """Workers that are handing off their sessions."""
         self._pending_transfers: set[tuple[RpcConnection, int]] = set()
-        """Open questions whose answer waits for a third worker."""
+        """In-flight requests that are waiting on a third worker."""
         self._commits_ended = asyncio.Event()
         """Set after the last commit."""
         self._changed = asyncio.Event()
-        """Set when a worker is ready to end, or gone."""
+        """Set when a worker is ready to exit or has disconnected."""
         self._transfers = SessionTransfers(gateway, 0, self)
         self._followers = runtime.bus.followers
         self._load_lock = asyncio.Lock()
-        """Held while aggregates load for which no client waits, so that they delay no others."""
+        """Serializes background loads, so they don't delay loads that a client is waiting for."""
         self._sessions: dict[str, tuple[int, RpcConnection]] = {}
-        """The user and the worker of each session that is shown to others."""
+        """The user and worker of each session with a published presence."""
         self._server: asyncio.Server | None = None
         self._voice_server: asyncio.Server | None = None
         self._voice_path: Path | None = None
 
     async def open(self, others: int) -> None:
-        """Accept the other workers, and wait for the `others` that follow an owner before this one.
+        """Start listening, and wait for the `others` that followed the previous leader.
 
-        Their sessions miss nothing if this owner commits nothing before they are here.
+        Their sessions miss nothing as long as this leader doesn't commit before they connect.
         """
         self._server = await listen_unix(self._path, self.accept)
         await self._wait_until(lambda: len(self._connections) >= others, JOIN_TIMEOUT_S)
@@ -242,7 +246,7 @@ class Leader:
         return RpcConnection(self._on_frame, self._on_close)
 
     def start_serving(self) -> None:
-        """Answer the other workers from now on."""
+        """Start serving the other workers' requests."""
         self._serving.set()
 
     async def accept_voice(self, path: Path, factory: VoiceProtocolFactory) -> None:
@@ -259,9 +263,7 @@ class Leader:
         self._stopping.set()
 
     async def drain(self) -> None:
-        """Let the other workers finish their requests: because the server stops, or because another
-        owner follows.
-        """
+        """Let the other workers drain their requests before a shutdown or leader change."""
         if self._stopping.is_set():
             await self._wait_until(lambda: self._drained >= set(self._connections))
             return
@@ -273,19 +275,19 @@ class Leader:
                         await each
 
     def _abort_transfers(self) -> None:
-        """Let workers ask again later. The third worker waits for the next owner already."""
+        """Make workers retry later. The third worker is already waiting for the next leader."""
         for connection, number in self._pending_transfers:
             connection.send(FrameKind.FAILED, b"", number)
 
     async def close(self) -> None:
-        """Let the others end after the last commit, or leave them to the next owner."""
+        """Let the workers exit after the last commit, or leave them to the next leader."""
         if self._stopping.is_set():
             self._commits_ended.set()
             await self._wait_until(lambda: not self._connections)
         for server in (self._server, self._voice_server):
             if server is not None:
                 server.close()
-        # The last commits may still wait to be sent.
+        # The last commits may still be buffered.
         await asyncio.gather(*(connection.close() for connection in list(self._connections)))
         for path in (self._path, self._voice_path):
             if path is not None:
@@ -294,7 +296,7 @@ class Leader:
     async def _wait_until(
         self, done: Callable[[], bool], timeout_s: float = STOP_TIMEOUT_S
     ) -> None:
-        """Wait for the other workers, but not for long."""
+        """Wait for the other workers, with a timeout."""
         with suppress(TimeoutError):
             async with asyncio.timeout(timeout_s):
                 while not done():
@@ -302,7 +304,7 @@ class Leader:
                     await self._changed.wait()
 
     async def _handle_shutdown(self, connection: RpcConnection) -> bytes:
-        """Answer a worker that was told to stop. If it is the only one, it gets nothing."""
+        """Respond to a stopping worker. The response is empty if only that worker is stopping."""
         self._drained.add(connection)
         self._changed.set()
         try:
@@ -315,7 +317,7 @@ class Leader:
         return b"last"
 
     async def collect_metrics(self) -> str:
-        """Return the metrics of all workers together."""
+        """Return the merged metrics of all workers."""
         return await self._collect_metrics(self._connections, own=True)
 
     async def _collect_metrics(self, connections: Iterable[RpcConnection], *, own: bool) -> str:
@@ -329,14 +331,14 @@ class Leader:
         """Return whether an aggregate must stay in memory for any worker."""
         return self._gateway.is_in_use(aggregate_id) or aggregate_id in self._followers
 
-    # Sessions that move
+    # Session transfers
 
     async def find_session(self, session_id: str) -> bytes:
-        """Return what the worker that has a session says about it, or nothing."""
+        """Return a session's description from the worker that has it, or empty bytes."""
         return await self._find(session_id, None)
 
     async def run_barrier(self, barrier: TransferBarrier) -> bytes:
-        """Let all workers take a turn; return what the old worker hands over, or nothing."""
+        """Send a barrier to all workers; return the source worker's payload, if any."""
         pending = _request_all(self._connections, FrameKind.TAKE, _encode(barrier))
         own = self._transfers.apply_barrier(barrier)
         found = [own] if own else []
@@ -354,7 +356,7 @@ class Leader:
         await _collect(pending, found, lambda: bool(found))
         return found[0] if found else b""
 
-    # The wires
+    # Connection handling
 
     def _on_frame(
         self, connection: RpcConnection, kind: FrameKind, number: int, data: bytes
@@ -410,7 +412,7 @@ class Leader:
                 self._follow(connection, aggregate.id, aggregate.snapshot)
 
     async def _load(self, aggregate_ids: Iterable[int]) -> None:
-        """Load aggregates. A damaged one is logged by its task, and must not hold the others up."""
+        """Load aggregates. A corrupt one is logged by its task and must not block the rest."""
         for result in await asyncio.gather(
             *map(self._runtime.load_aggregate, aggregate_ids), return_exceptions=True
         ):
@@ -424,7 +426,7 @@ class Leader:
             self._pending_transfers.add((connection, number))
         try:
             response = await self._handle_request(connection, kind, data)
-        except (PeerClosedError, ApiError):  # A third worker has ended, or this one ends.
+        except (PeerClosedError, ApiError):  # A third worker has exited, or this one is exiting.
             connection.send(FrameKind.FAILED, b"", number)
         except Exception:
             logger.exception(
@@ -450,7 +452,7 @@ class Leader:
             aggregate = await self._runtime.load_aggregate(aggregate_id)
             if aggregate.snapshot is not None and connection in self._connections:
                 self._follow(connection, aggregate_id, aggregate.snapshot)
-            # No await follows, so the worker gets every later commit after this answer.
+            # No await follows, so every later commit reaches the worker after this response.
             return rpc.encode_snapshot(aggregate.snapshot, aggregate.version)
         if kind is FrameKind.FOLLOW:
             await self._refollow(connection, _decode(data, type=RefollowRequest))
@@ -478,7 +480,7 @@ class Leader:
         raise ValueError(f"unexpected kind {kind}")
 
     async def _hand_over(self, sessions: bytes) -> bytes:
-        """Let a worker that can bring these sessions to itself, because theirs ends."""
+        """Ask an available worker to adopt these sessions, because theirs is exiting."""
         for successor in self._successors():
             with suppress(PeerClosedError, RemoteError, TimeoutError):
                 async with asyncio.timeout(TRANSFER_TIMEOUT_S):
@@ -487,7 +489,7 @@ class Leader:
         return b""
 
     def _successors(self) -> list[RpcConnection]:
-        # The newest worker is the successor of the one that ends, if it has one.
+        # The newest worker is the exiting one's replacement, if there is one.
         return [
             connection
             for connection in reversed(self._connections)
@@ -497,7 +499,7 @@ class Leader:
     def _before_call(
         self, connection: RpcConnection, request: rpc.RpcRequest, body: Struct | None
     ) -> None:
-        """Note what the owner must know of a call from another worker. Can refuse the call."""
+        """Do the leader's bookkeeping for a follower's call. May reject the call."""
         caller = request.who
         if caller.token in self._runtime.tokens.revoked:
             raise ApiError(UNAUTHORIZED)
@@ -517,13 +519,13 @@ class Leader:
             self._set_location(session_id, None if request.body is None else (user_id, connection))
 
     def _set_location(self, session_id: str, location: tuple[int, RpcConnection] | None) -> None:
-        """Note the user and the worker of a session, or its end."""
+        """Track a session's user and worker, or forget the session if it has ended."""
         if location is None:
             self._sessions.pop(session_id, None)
         else:
             self._sessions[session_id] = location
 
-    # Workers that end
+    # Lost workers
 
     def _on_close(self, connection: RpcConnection) -> None:
         if self._connections.pop(connection, self) is self:
@@ -540,7 +542,7 @@ class Leader:
             self._runtime.tasks.start(self._expire_sessions(connection), name="forget-sessions")
 
     async def _expire_sessions(self, connection: RpcConnection) -> None:
-        """Show the people of a lost worker as offline, unless they return in time."""
+        """Show the users of a lost worker as offline, unless they return in time."""
         await asyncio.sleep(OFFLINE_DELAY_S)
         lost = {
             i: user_id for i, (user_id, holder) in self._sessions.items() if holder is connection
@@ -548,11 +550,11 @@ class Leader:
         for session_id in lost:
             self._set_location(session_id, None)
 
-        # Sessions that moved to this process say nothing over a wire, so they were still noted.
+        # Sessions that moved to this process don't report over RPC, so their entries are stale.
         def is_gone(session_id: str) -> bool:
             return session_id not in self._sessions and session_id not in self._gateway.sessions
 
-        # Each call takes time, in which a later session can return.
+        # Each call yields, so a later session may have returned in the meantime.
         gone = (SessionPresence(lost[i], i, "", None) for i in filter(is_gone, lost))
         while batch := [*islice(gone, MAX_PRESENCE_BATCH)]:
             with suppress(ApiError):
@@ -588,12 +590,12 @@ def _request_all(
 async def _collect(
     pending: Iterable[asyncio.Future[bytes]], found: list[bytes], is_enough: Callable[[], bool]
 ) -> None:
-    """Add the answers with content to `found` until there are enough, or a worker is stuck."""
+    """Collect non-empty responses in `found` until there are enough or a worker times out."""
     loop, waiting = asyncio.get_running_loop(), set(pending)
     deadline = loop.time() + TRANSFER_TIMEOUT_S
     while waiting and not is_enough() and loop.time() < deadline:
         done, waiting = await asyncio.wait(
             waiting, timeout=deadline - loop.time(), return_when=asyncio.FIRST_COMPLETED
         )
-        # A worker that has ended, or failed, has nothing.
+        # A dead or failing worker has nothing to contribute.
         found += [each.result() for each in done if each.exception() is None and each.result()]

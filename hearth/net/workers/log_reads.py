@@ -1,4 +1,4 @@
-"""Reads of the message log that a worker asks the owner for. The owner sends records as stored."""
+"""Message log reads that a worker sends to the leader, which returns raw records."""
 
 from collections.abc import Callable, Sequence
 
@@ -9,7 +9,7 @@ from hearth.core.messages.log import MessageLog
 
 
 class _Read(Struct, array_like=True, gc=False):
-    """The arguments of a method of `MessageLog`."""
+    """The arguments of a `MessageLog` method."""
 
 
 class PageRead(_Read, tag=0):
@@ -60,7 +60,7 @@ _decode: Callable[[bytes], LogRead] = msgspec.msgpack.Decoder(LogRead).decode
 
 
 async def handle_log_read(log: MessageLog, frame: bytes) -> bytes:
-    """Return the packed result of a packed `LogRead`."""
+    """Execute an encoded `LogRead` and return the encoded result."""
     found: object
     match read := _decode(frame):
         case PageRead():

@@ -1,4 +1,4 @@
-"""Finds the aggregates that users have joined, if a former owner stored that but told nobody."""
+"""Detects guild and DM joins that a previous leader stored but never published."""
 
 import asyncio
 from collections.abc import Iterable, Sequence
@@ -8,21 +8,21 @@ from hearth.net.gateway.connection import Gateway
 from hearth.net.workers.follower import LeaderClient
 
 PUBLISH_GRACE_S = 0.5
-"""Time in which the owner publishes a change that the database has already."""
+"""How long the leader may take to publish a change that is already in the database."""
 
 
 class MissedJoinDetector:
-    """Sessions get a lost guild by GUILD_CREATE, and identify again for a lost private channel."""
+    """Sends GUILD_CREATE for a missed guild, and makes sessions re-identify for a missed DM."""
 
     def __init__(self, gateway: Gateway, leader: LeaderClient) -> None:
         self._gateway, self._leader = gateway, leader
 
     def mark_all_unverified(self) -> None:
-        """Doubt all users. The set is a new one, so that a running `find` settles none of them."""
+        """Mark all users as unverified. A fresh set keeps a running `find` from clearing them."""
         self._gateway.hub.unverified.users = {*self._gateway.hub.by_user}
 
     async def verify(self, user_ids: Sequence[int]) -> None:
-        """Run `find`, and confirm the users' private channels. Raises `Refused`."""
+        """Run `find`, and confirm the users' DMs. Raises `ApiError`."""
         hub = self._gateway.hub
         await self.find(user_ids)
         await hub.runtime.load_aggregates(
@@ -30,7 +30,7 @@ class MissedJoinDetector:
         )
 
     async def find(self, user_ids: Iterable[int]) -> None:
-        """Compare the sessions of doubted users with the database."""
+        """Compare unverified users' sessions with the database."""
         runtime, hub = self._gateway.runtime, self._gateway.hub
         unverified = hub.unverified.users
         if not (batch := unverified.intersection(user_ids)):
@@ -41,14 +41,15 @@ class MissedJoinDetector:
                     await hub.add_to_guild(session, aggregate_id)
         if found := await self._unfollowed_dms(batch):
             await asyncio.sleep(PUBLISH_GRACE_S)
-            await self._leader.refollow([], is_urgent=True)  # Its answer follows all commits.
+            # The response is ordered after all commits.
+            await self._leader.refollow([], is_urgent=True)
             for user_id, _ in found & await self._unfollowed_dms(batch):
                 for session in hub.by_user.get(user_id, ()):
                     self._gateway.invalidate(session)
         unverified -= batch
 
     async def _unfollowed_dms(self, user_ids: set[int]) -> set[tuple[int, int]]:
-        """Return each user with each private channel that this worker does not follow for them."""
+        """Return the (user, DM) pairs that this worker is not subscribed to."""
         hub = self._gateway.hub
         found = await hub.runtime.metadata.memberships(user_ids, private=True)
         followed = hub.dms.users

@@ -1,4 +1,4 @@
-"""Finds the events of messages that a former owner stored, but did not send to a worker."""
+"""Recovers message events that a previous leader stored but never sent to a worker."""
 
 import asyncio
 from collections.abc import Container
@@ -13,11 +13,11 @@ from hearth.core.messages.log import EntryKind, MessageLog
 from hearth.runtime.runtime import Runtime
 
 MAX_ROWS = 2000
-"""Maximum rows of the journal that a worker can miss and keep its sessions."""
+"""Maximum journal rows that a worker can miss and keep its sessions."""
 
 
 class MissedChanges(Struct, array_like=True):
-    """The changes of messages that a worker lacks."""
+    """The message changes that a worker missed."""
 
     commits: list[bytes] = []
     homes: set[int] = set[int]()

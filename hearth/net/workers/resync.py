@@ -1,7 +1,7 @@
-"""Compares the copies of a worker with the owner, after the worker was without one.
+"""Resyncs a worker's replicas after it reconnects to a leader.
 
-Events do not wait for most copies: each is compared when the owner loads its aggregate (decision
-0126).
+Most replicas are verified lazily, when the leader loads their aggregate, so events don't wait for
+them.
 """
 
 import asyncio
@@ -32,14 +32,17 @@ T = TypeVar("T")
 logger = logging.getLogger(__name__)
 
 BATCH_SIZE = 100
-"""Aggregates that are compared at once, and sessions that are announced at once."""
+"""Batch sizes for comparing aggregates and for announcing sessions."""
 
 GUILD_BATCH_SIZE = 8
-"""Guilds that the owner loads at once in the background. Guilds with messages wait behind them."""
+"""Batch size for background guild loads in the leader.
+
+Guilds with new messages queue behind them.
+"""
 
 
 class ReplicaSync:
-    """The copies of a worker. Voice states of a former owner stay for `voice_grace_s`."""
+    """Resyncs a worker's replicas. Old voice states are kept for `voice_grace_s`."""
 
     def __init__(
         self, runtime: Runtime, gateway: Gateway, leader: LeaderClient, voice_grace_s: float
@@ -48,14 +51,14 @@ class ReplicaSync:
         self._reaper = StaleStateReaper(runtime, gateway.hub.router, leader, voice_grace_s)
         self._finishing: asyncio.Task[None] | None = None
         self._finished = asyncio.Event()
-        """Set while the owner has all sessions and guilds of this worker."""
+        """Set while the leader has all sessions and guilds of this worker."""
         self._users_stale = False
-        """Whether users may have changed, although no commit said so."""
+        """Whether user changes may have been missed."""
         self._reload_task: asyncio.Task[None] | None = None
         self._needs_reload = False
         runtime.confirm_replica = lambda aggregate: self._confirm([aggregate], is_urgent=True)
         self._former: dict[int, Aggregate] = {}
-        """The copies that are older than the present wire."""
+        """The replicas that are older than the current connection."""
         self._joins = MissedJoinDetector(gateway, leader)
         gateway.hub.unverified.verify = self._joins.verify
         leader.on_join = self._on_join
@@ -77,9 +80,10 @@ class ReplicaSync:
         return frozenset(self._former)
 
     async def resync(self) -> None:
-        """Keep each copy in which nothing stored differs. The sessions of others identify again.
+        """Keep the replicas whose stored state matches. Sessions of the others re-identify.
 
-        The owner's commits wait until this returns. Most copies are still `UNCONFIRMED` then.
+        The leader's commits are held back until this returns. Most replicas are still `UNCONFIRMED`
+        at that point.
         """
         runtime, gateway, gap = self._runtime, self._gateway, self._leader.gap()
         started_at = time.monotonic()
@@ -92,7 +96,7 @@ class ReplicaSync:
             self._users_stale = True
             await self._reload_tokens()
         versions = await self._leader_versions(aggregates, gap)
-        # No await follows: the copies go on with this owner all together, or not at all.
+        # No await follows, so all replicas switch to this leader atomically.
         if gap.is_new:
             self._reaper.start(aggregates, self._finished)
             for aggregate in aggregates.values():
@@ -102,7 +106,7 @@ class ReplicaSync:
         for commit in gap.missed:
             if (aggregate := runtime.aggregates.get(commit.aggregate_id)) is not None:
                 publish_locally(runtime, aggregate, commit.events)
-        self._joins.mark_all_unverified()  # Log-ins that began under the former owner have ended.
+        self._joins.mark_all_unverified()  # Logins that began under the previous leader have ended.
         self._leader.mark_resynced()
         later = [
             aggregate
@@ -119,19 +123,19 @@ class ReplicaSync:
             time.monotonic() - started_at,
         )
 
-    # While commits wait
+    # While commits are held back
 
     async def _with_missed(
         self, gap: FailoverGap, after: int, last: int, aggregates: Container[int]
     ) -> FailoverGap:
-        """Add the changes of these rows. A worker on the owner's machine reads them itself."""
+        """Add the changes of these rows. A worker on the leader's machine reads them itself."""
         found = await find_missed_changes(self._runtime, after, last, aggregates)
         if found is None:
             return replace(gap, complete=False)
         return replace(gap, missed=[*map(decode_commit, found.commits)], unrecoverable=found.homes)
 
     async def _reload_tokens(self) -> None:
-        """Read the tokens, because an owner may have revoked them without telling it."""
+        """Reload tokens, because a leader may have revoked some without publishing it."""
         runtime, gateway = self._runtime, self._gateway
         runtime.clear_caches()
         sessions = list(gateway.sessions.values())
@@ -143,7 +147,7 @@ class ReplicaSync:
     async def _leader_versions(
         self, aggregates: Mapping[int, Aggregate], gap: FailoverGap
     ) -> dict[int, int | None]:
-        """Return `_leader_version` of the copies that cannot wait for a fingerprint, by key."""
+        """Return `_leader_version` of the replicas that cannot wait for a fingerprint, by key."""
         aggregate_ids = aggregates.keys()
         if gap.complete and self._leader.has_fingerprints:
             aggregate_ids &= {*gap.unrecoverable, *(each.aggregate_id for each in gap.missed)}
@@ -160,7 +164,7 @@ class ReplicaSync:
         return {aggregate.id: version for aggregate, version in zip(due, versions, strict=True)}
 
     async def _leader_version(self, aggregate: Aggregate, gap: FailoverGap) -> int | None:
-        """Return the number that the owner has for the state of a copy, or None if it differs."""
+        """Return the leader's version number for a replica's state, or None on a mismatch."""
         if not gap.complete or aggregate.id in gap.unrecoverable:
             return None
         remote = await self._leader.snapshot(aggregate.id)
@@ -185,17 +189,17 @@ class ReplicaSync:
         if version is None:
             del runtime.aggregates[aggregate.id]
             self._leader.unfollow([aggregate.id])
-            runtime.bus.publish(Commit(aggregate.id, 0, 0))  # Its sessions identify again.
+            runtime.bus.publish(Commit(aggregate.id, 0, 0))  # Its sessions re-identify.
         else:
             self._reaper.scan(aggregate.id)
             aggregate.version = version
-            # The old owner may have stored messages without telling them.
+            # The old leader may have stored messages without publishing them.
             aggregate.mark_cache_stale()
 
-    # Afterwards
+    # After commits resume
 
     def _receive(self, commit: Commit) -> None:
-        """Compare a copy with the aggregate that the owner has just loaded."""
+        """Compare a replica with the aggregate that the leader has just loaded."""
         if (
             commit.aggregate_id
             or (loaded := commit.loaded) is None
@@ -203,7 +207,7 @@ class ReplicaSync:
         ):
             return
         aggregate = self._runtime.aggregates.get(loaded.key)
-        # A copy with a higher number was made while this commit waited.
+        # A newer replica was loaded while this commit was held back.
         if aggregate is None or aggregate.snapshot is None or aggregate.version > loaded.n:
             return
         if fingerprint(aggregate.snapshot) == loaded.fingerprint:
@@ -240,10 +244,7 @@ class ReplicaSync:
             await retry_until_available(self._runtime.users.reload)
 
     async def _confirm(self, aggregates: Sequence[Aggregate], *, is_urgent: bool = False) -> None:
-        """Let the owner load aggregates.
-
-        A copy that gets no fingerprint belongs to a deleted one.
-        """
+        """Ask the leader to load aggregates. Those without a fingerprint have been deleted."""
         aggregate_ids = [
             aggregate.id for aggregate in aggregates if aggregate.id in self._runtime.aggregates
         ]
@@ -254,7 +255,7 @@ class ReplicaSync:
             )
 
     async def _finish(self, aggregates: Sequence[Aggregate]) -> None:
-        """Do everything that commits need not wait for, a little at a time."""
+        """Gradually finish the work that doesn't have to block commits."""
         started_at, gateway = time.monotonic(), self._gateway
         await self._leader.wait_for_backlog()
         await announce_sessions(gateway, [*gateway.sessions])
@@ -286,7 +287,7 @@ def _batches(items: Sequence[T], size: int) -> Iterator[Sequence[T]]:
 def _adopt_thread_state(
     snapshot: Snapshot, counts: Iterable[ThreadCount], archived: dict[int, Thread]
 ) -> None:
-    """Use the owner's counters and archived threads, which are no reason to log in again."""
+    """Adopt the leader's counters and archived threads, which don't warrant a re-identify."""
     snapshot.archived = archived
     remote = {count.thread_id: count for count in counts}
     snapshot.threads = {
@@ -295,7 +296,7 @@ def _adopt_thread_state(
 
 
 def _replay(snapshot: Snapshot, commits: Iterable[Commit]) -> Snapshot:
-    """Return the stored parts of a snapshot after some commits. The snapshot does not change."""
+    """Return a snapshot's stored state after some commits, without modifying it."""
     members, recipients = dict(snapshot.members), dict(snapshot.recipients)
     after = replace(snapshot, members=members, recipients=recipients, users={}, presences={})
     for commit in commits:
@@ -304,7 +305,7 @@ def _replay(snapshot: Snapshot, commits: Iterable[Commit]) -> Snapshot:
 
 
 async def announce_sessions(gateway: Gateway, session_ids: Sequence[str]) -> None:
-    """Tell the owner the presences of sessions, in batches, so that messages need not wait."""
+    """Announce session presences to the leader in batches, so messages aren't delayed."""
     for batch_ids in _batches(session_ids, BATCH_SIZE):
         batch = map(gateway.sessions.get, batch_ids)
         present = [each for each in batch if each is not None and each.present]

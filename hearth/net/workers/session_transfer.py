@@ -1,8 +1,8 @@
-"""Moves sessions between workers: to the one where their client resumes, or to a successor.
+"""Transfers sessions to the worker where their client resumes, or to a replacement.
 
-The new worker first loads the sessions' guilds. Then every worker gets the same turn between the
-same two commits: the old worker ends its sessions there, and the new one begins to collect events.
-So no event is lost, and none is told twice.
+The target worker first loads the sessions' guilds. Then every worker receives a barrier between the
+same two commits: there the source worker ends its sessions, and the target starts buffering events.
+No event is lost or duplicated.
 """
 
 import asyncio
@@ -29,20 +29,20 @@ logger = logging.getLogger(__name__)
 _encode = msgspec.msgpack.encode
 
 BATCH_SIZE = 200
-"""Sessions that a worker gives away in one turn before it ends."""
+"""How many sessions an exiting worker hands off per barrier."""
 
 FETCH_TIMEOUT_S = 20.0
-"""Time to bring a session here, which can move to a third worker meanwhile."""
+"""Timeout for fetching a session, which may move to a third worker in the meantime."""
 
 HANDOVER_TIMEOUT_S = 20.0
-"""Time in which no session has left, after which a worker that ends gives the others up."""
+"""An exiting worker abandons its remaining sessions after this long without progress."""
 
 RETRY_DELAY_S = 0.1
-"""Pause before such a worker tries again."""
+"""Delay between handoff attempts."""
 
 
 class TransferBarrier(Struct, array_like=True):
-    """The moment at which sessions move to the worker `to`."""
+    """The point in the commit stream at which sessions move to the worker `to`."""
 
     session_ids: list[str]
     to: int
@@ -52,16 +52,16 @@ class TransferPeers(Protocol):
     """The other workers."""
 
     async def find_session(self, session_id: str) -> bytes:
-        """Return what `SessionTransfers.find` says in the worker that has a session, or nothing."""
+        """Run `SessionTransfers.find` in the worker that has the session, if any."""
         ...
 
     async def run_barrier(self, barrier: TransferBarrier) -> bytes:
-        """Let all workers take a turn; return what the old worker hands over, or nothing."""
+        """Send a barrier to all workers; return the source worker's payload, if any."""
         ...
 
 
 class _TransferPayload(Struct, array_like=True):
-    """Sessions that leave their worker, with their events and their users' places in voice."""
+    """Outgoing sessions, with their events and their users' voice states."""
 
     payloads: list[tuple[str, bytes]]
     sessions: list[SavedSession]
@@ -69,14 +69,14 @@ class _TransferPayload(Struct, array_like=True):
 
 
 class _TransferSummary(Struct, array_like=True):
-    """The part of `_TransferPayload` that tells the number of sessions."""
+    """Just enough of `_TransferPayload` to count its sessions."""
 
     payloads: msgspec.Raw
     sessions: list[msgspec.Raw]
 
 
 def merge_transfers(responses: Sequence[bytes]) -> bytes:
-    """Return what several workers hand over in one turn as one answer."""
+    """Merge several workers' payloads for one barrier."""
     if len(responses) < 2:
         return b"".join(responses)
     merged = _TransferPayload([], [], [])
@@ -91,12 +91,12 @@ def merge_transfers(responses: Sequence[bytes]) -> bytes:
 
 
 def count_sessions(response: bytes) -> int:
-    """Return the number of sessions in what a worker hands over."""
+    """Return the number of sessions in a transfer payload."""
     return len(msgspec.msgpack.decode(response, type=_TransferSummary).sessions)
 
 
 class _IncomingSession:
-    """A session that will come here, and where it arrives."""
+    """An incoming session and its destination."""
 
     def __init__(
         self, session: Session, aggregates: Sequence[Aggregate], pending: PendingSession
@@ -108,38 +108,39 @@ class _IncomingSession:
 
 
 class SessionTransfers:
-    """The sessions that leave worker `number`, and those that come."""
+    """Manages the outgoing and incoming sessions of worker `number`."""
 
     def __init__(self, gateway: Gateway, number: int, peers: TransferPeers) -> None:
         self._gateway = gateway
         self._number = number
         self._peers = peers
         self._in_transit: dict[str, asyncio.Event] = {}
-        """The sessions that are on their way here. The event is set when they are complete."""
+        """Incoming sessions. The event is set when their transfer completes."""
         self._incoming: dict[str, _IncomingSession] = {}
-        """Those of them that take part in a turn."""
+        """The incoming sessions that are waiting for a barrier."""
         self._fetching: dict[str, asyncio.Task[bool]] = {}
         self._released_at = 0.0
         """When sessions last left this worker."""
         gateway.fetch_session = self.fetch
 
-    # In the old worker
+    # Source worker
 
     def is_incoming(self, session_id: str) -> bool:
-        """Return whether a session is on its way here."""
+        """Return whether a session is being transferred to this worker."""
         return session_id in self._in_transit
 
     def describe(self, session_id: str) -> bytes:
-        """Return a session of this worker without its events; nothing if it is elsewhere."""
+        """Encode a local session without its events. Empty if it is elsewhere."""
         session = self._gateway.sessions.get(session_id)
         if session is None:
             return b""
         return _encode([dump_session(self._gateway, session, [])])
 
     async def find(self, session_id: str) -> bytes:
-        """Return what `describe` says, after a session on its way here has arrived.
+        """Like `describe`, but first wait for an incoming session to arrive.
 
-        A doubted session that cannot be checked is not found, so its client identifies again.
+        A session that cannot be verified after a failover counts as missing, so its client
+        re-identifies.
         """
         await self._wait_for_transfer(session_id)
         found = self.describe(session_id)
@@ -148,10 +149,10 @@ class SessionTransfers:
         return self.describe(session_id) or found  # A third worker may have it now.
 
     async def _verify(self, session_ids: Sequence[str]) -> bool:
-        """Check the doubted ones among these sessions; return False if that has failed."""
+        """Verify any of these sessions that need it; return False on failure."""
         sessions = self._gateway.sessions
         with suppress(ApiError):
-            # Another takeover during the check doubts them again.
+            # Another failover during the check makes them unverified again.
             while unverified := [sessions[i].user_id for i in session_ids if self.is_unverified(i)]:
                 await self._gateway.hub.unverified.verify(unverified)
             return True
@@ -165,20 +166,20 @@ class SessionTransfers:
         return session.user_id in hub.unverified.users or bool(hub.dms.unconfirmed(session.user_id))
 
     async def hand_over_all(self, hand_over: Callable[[bytes], Awaitable[None]]) -> None:
-        """Give all sessions away, because this worker ends.
+        """Hand off all sessions before this worker exits.
 
-        `hand_over` lets another worker bring these sessions to itself.
+        `hand_over` asks another worker to adopt them.
         """
         sessions, now = self._gateway.sessions, self._gateway.runtime.clock.now
         self._released_at = now()
         remaining: list[str] = []
-        # A gateway that is closing gets no new sessions, but some may still be on their way here.
+        # A closing gateway accepts no new sessions, but some may still be in transit.
         while sessions or self._in_transit:
             remaining = remaining or list(sessions)
             batch_ids, remaining = remaining[:BATCH_SIZE], remaining[BATCH_SIZE:]
             await self._verify(batch_ids)
             batch = [sessions[i] for i in batch_ids if i in sessions and not self.is_unverified(i)]
-            # If the owner or the heir ends meanwhile, the next round finds others.
+            # If the leader or the target exits in the meantime, the next round finds others.
             with suppress(ApiError):
                 if batch:
                     await hand_over(
@@ -191,10 +192,10 @@ class SessionTransfers:
                 return
             await asyncio.sleep(0 if remaining else RETRY_DELAY_S)
 
-    # In all workers
+    # All workers
 
     def apply_barrier(self, barrier: TransferBarrier) -> bytes:
-        """Let sessions leave, or let them arrive. Call this in its place among the commits."""
+        """Release or receive sessions at a barrier. Must be called in commit order."""
         if barrier.to == self._number:
             self._join_incoming(barrier.session_ids)
             return b""
@@ -205,7 +206,7 @@ class SessionTransfers:
             for session_id in barrier.session_ids
             if session_id in sessions and session_id not in self._in_transit
         ]
-        # After a takeover since `find`, the new worker must ask again.
+        # After a failover since `find`, the new worker must ask again.
         leaving = [sessions[each] for each in ids if not self.is_unverified(each)]
         if not leaving:
             return b""
@@ -217,12 +218,12 @@ class SessionTransfers:
         voice = [self._gateway.release(each) for each in leaving]
         return _encode(_TransferPayload(payloads.rows, described, voice))
 
-    # In the new worker
+    # Target worker
 
     async def fetch(self, session_id: str, token: bytes) -> None:
-        """Bring a session of the user with this token here, if another worker has it.
+        """Fetch a session of this token's user from another worker, if one has it.
 
-        Raises Refused if nobody can tell whether the session still exists.
+        Raises `ApiError` if it is unknown whether the session still exists.
         """
         await self._wait_for_transfer(session_id)
         if session_id in self._gateway.sessions:
@@ -238,7 +239,7 @@ class SessionTransfers:
             raise ApiError(SHUTTING_DOWN)
 
     async def _wait_for_transfer(self, session_id: str) -> None:
-        """Wait for a session that is just moving here."""
+        """Wait for an incoming session to arrive."""
         while (done := self._in_transit.get(session_id)) is not None:
             await done.wait()
 
@@ -264,13 +265,13 @@ class SessionTransfers:
         return False
 
     async def adopt(self, sessions: bytes) -> None:
-        """Bring sessions here from a worker that ends."""
+        """Adopt sessions from an exiting worker."""
         await self._pull(msgspec.msgpack.decode(sessions, type=list[SavedSession]))
 
     async def _pull(self, found: Iterable[SavedSession]) -> None:
         if self._gateway.closing:
             raise ApiError(SHUTTING_DOWN)
-        # A client can resume here while its session is already on its way.
+        # A client may resume here while its session is already in transit.
         moving = {saved.id: saved for saved in found if saved.id not in self._gateway.sessions}
         others = moving.keys() & self._in_transit.keys()
         for each in others:
@@ -317,14 +318,16 @@ class SessionTransfers:
             finally:
                 for session_id in barrier.session_ids:
                     del self._incoming[session_id]
-                # The client ended the session meanwhile, it went to a third worker, or the owner
-                # ended before the answer, which has the session's events.
+                # The client closed the session, it moved to a third worker, or the leader exited
+                # before sending the response with its events.
                 for remaining in incoming.values():
                     if remaining.session.id in hub.sessions:
                         hub.end(remaining.session)
 
     async def _track_online_friends(self, user_ids: set[int]) -> None:
-        """Note the online friends of these users, as a log-in does. `StaleStateReaper` needs them.
+        """Record the online friends of these users, as a login does.
+
+        `StaleStateReaper` needs them.
 
         The friends may have come online before this worker started.
         """
@@ -350,7 +353,7 @@ class SessionTransfers:
                 hub.await_resume(incoming.session, hub.runtime.clock.now())
 
     def _complete(self, incoming: dict[str, _IncomingSession], moved: _TransferPayload) -> None:
-        """Put the events from the old worker before those that came since the turn."""
+        """Prepend the source worker's events to those buffered since the barrier."""
         payloads = [Payload.from_json(t, d) for t, d in moved.payloads]
         for saved, voice in zip(moved.sessions, moved.voice, strict=True):
             entry = incoming.pop(saved.id, None)
@@ -366,7 +369,7 @@ class SessionTransfers:
     ) -> None:
         hub, session = self._gateway.hub, incoming.session
         if sorted(incoming.guilds) != saved.guilds:
-            # The user joined or left a guild meanwhile, and the events of that are incomplete.
+            # The user joined or left a guild mid-transfer, so the events are incomplete.
             logger.info("session not moved session=%s", session.id)
             self._gateway.drop(session)
             return

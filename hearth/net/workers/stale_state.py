@@ -1,6 +1,7 @@
-"""Removes presences and voice states from a worker's copies if only a former owner knew them.
+"""Expires the presences and voice states that a previous leader left in replicas.
 
-Both live in memory. A new owner publishes those that go on again, which replaces their objects.
+Both exist only in memory. A new leader republishes those that are still live, which replaces their
+objects.
 """
 
 import asyncio
@@ -26,10 +27,10 @@ from hearth.runtime.runtime import Runtime
 _VOICE_TABLES = "voice_states", "voice_channels", "stages", "calls"
 
 RETRY_DELAY_S = 1.0
-"""Pause after the database or the owner did not answer, in seconds."""
+"""Retry delay when the database or the leader is unavailable, in seconds."""
 
 REPLICAS_PER_STEP = 500
-"""Copies that are looked at in one step of the event loop."""
+"""How many replicas are scanned per event loop iteration."""
 
 StaleEntity = tuple[Aggregate, Entity]
 
@@ -37,10 +38,7 @@ StalePresences = tuple[Aggregate, dict[int, SharedPresence]]
 
 
 class StaleStateReaper:
-    """The leftovers in `runtime`.
-
-    Presences stay for `OFFLINE_DELAY_S`, and voice states for `voice_grace_s`.
-    """
+    """Expires stale presences after `OFFLINE_DELAY_S`, voice states after `voice_grace_s`."""
 
     def __init__(
         self, runtime: Runtime, router: EventRouter, leader: LeaderClient, voice_grace_s: float
@@ -52,16 +50,16 @@ class StaleStateReaper:
             voice_grace_s,
         )
         self._unverified: set[int] = set()
-        """Users whom a former owner has shown as online."""
+        """Users whom a previous leader has shown as online."""
         self._task: asyncio.Task[None] | None = None
         self._unscanned: dict[int, Aggregate] = {}
         self._voice: list[StaleEntity] = []
         self._presences: list[StalePresences] = []
 
     def start(self, aggregates: Mapping[int, Aggregate], confirmed: asyncio.Event) -> None:
-        """Doubt what these copies hold, because there is a new owner.
+        """Mark these replicas' in-memory state as stale after a leader change.
 
-        Presences stay longer if the owner needs long until all copies are `confirmed`.
+        Presences are kept longer if it takes a while until all replicas are `confirmed`.
         """
         if self._task is not None:
             self._task.cancel()
@@ -73,7 +71,10 @@ class StaleStateReaper:
         self._task = self._runtime.tasks.start(self._reap_later(confirmed), name="leftovers")
 
     def scan(self, aggregate_id: int) -> None:
-        """Note what a copy holds. Call this before it gets the first commit of the new owner."""
+        """Record what a replica holds.
+
+        Call this before it gets the first commit of the new leader.
+        """
         if (aggregate := self._unscanned.pop(aggregate_id, None)) is not None:
             self._voice += _voice_entities(aggregate)
             if aggregate.snapshot is not None and aggregate.snapshot.presences:
@@ -104,7 +105,7 @@ class StaleStateReaper:
             self._unverified.remove(user_id)
 
     async def _notify_friends(self, user_id: int) -> None:
-        """Show a user as offline to the friends here, unless the owner has a presence for them."""
+        """Show a user as offline to the friends here, unless the leader has a presence for them."""
         runtime = self._runtime
         _, friends = (await runtime.metadata.presence_audiences([user_id]))[user_id]
         is_gone = friends and await get_presence(runtime, user_id) is None
@@ -122,7 +123,7 @@ class StaleStateReaper:
     def _stale_presences(
         self, aggregate: Aggregate, entries: Mapping[int, SharedPresence]
     ) -> list[Presence]:
-        """Return those of an aggregate's presences that the owner has not replaced."""
+        """Return those of an aggregate's presences that the leader has not replaced."""
         if (
             self._runtime.aggregates.get(aggregate.id) is not aggregate
             or aggregate.snapshot is None
@@ -139,7 +140,7 @@ class StaleStateReaper:
 
 
 async def retry_until_available(work: Callable[[], Awaitable[None]]) -> None:
-    """Repeat `work` until the database and the owner answer."""
+    """Retry `work` until the database and the leader respond."""
     while True:
         try:
             return await work()
@@ -150,7 +151,7 @@ async def retry_until_available(work: Callable[[], Awaitable[None]]) -> None:
 def publish_locally(
     runtime: Runtime, aggregate: Aggregate, events: Sequence[Event], delete: Sequence[Entity] = ()
 ) -> None:
-    """Change a copy and tell its sessions, in this process only. The copy keeps its number."""
+    """Update a replica and notify local sessions only. Its version stays the same."""
     commit = Commit(aggregate.id, 0, aggregate.version, (), delete, events)
     if delete and aggregate.snapshot is not None:
         aggregate.set_snapshot(apply_commit(aggregate.snapshot, commit), rebuild=False)
@@ -166,7 +167,7 @@ def _voice_entities(aggregate: Aggregate) -> Iterator[StaleEntity]:
 
 
 def _removal_events(entity: Entity) -> list[Event]:
-    """Return the events that tell clients of an object's end."""
+    """Return the events that announce an object's removal."""
     match entity:
         case Presence():
             return [PresenceUpdate(entity.user_id, None)]

@@ -1,7 +1,7 @@
-"""Carries voice connections from any worker to the process that has the media server.
+"""Relays voice connections from any worker to the process that runs the media server.
 
-A relayed connection begins with its length and a `VoiceClientInfo`. Then it is the client's
-WebSocket after the handshake.
+A relayed connection starts with a length-prefixed `VoiceClientInfo`, followed by the client's
+WebSocket traffic after the handshake.
 """
 
 import asyncio
@@ -28,7 +28,7 @@ VOICE_SERVICE = "voice"
 
 
 def encode_preamble(client: VoiceClientInfo) -> bytes:
-    """Return the first bytes of a relayed connection."""
+    """Return the preamble of a relayed connection."""
     preamble = msgspec.msgpack.encode(client)
     return len(preamble).to_bytes(LENGTH_BYTES) + preamble
 
@@ -61,7 +61,7 @@ class VoiceRelay(asyncio.Protocol):
             self._client.abort()
 
     def on_upstream_connected(self, upstream: asyncio.Transport) -> None:
-        """Begin to carry data."""
+        """Start relaying."""
         self._upstream = upstream
         upstream.write(self._buffer)
         if self._client.is_closing():
@@ -70,7 +70,7 @@ class VoiceRelay(asyncio.Protocol):
             self._client.resume_reading()
 
     def on_upstream_data(self, data: bytes) -> None:
-        """Send the owner's data to the client."""
+        """Send the leader's data to the client."""
         if self._client.is_closing():
             return
         self._client.write(data)
@@ -78,25 +78,25 @@ class VoiceRelay(asyncio.Protocol):
             self._client.abort()
 
     def on_upstream_closed(self) -> None:
-        """Close the client's connection after the owner's."""
+        """Close the client's connection after the leader's."""
         self._client.close()
 
     def data_received(self, data: bytes) -> None:
-        """Send the client's data to the owner."""
+        """Send the client's data to the leader."""
         if self._upstream is None:
             self._buffer += data
         elif not self._upstream.is_closing():
             self._upstream.write(data)
 
     def connection_lost(self, exc: Exception | None) -> None:
-        """End the owner's connection after the client's."""
+        """End the leader's connection after the client's."""
         self._on_close()
         if self._upstream is not None:
             self._upstream.close()
 
 
 class LeaderVoiceRelay(VoiceRelay):
-    """A relay to the owner of one machine. It sends close code 4014 if the owner crashes.
+    """A relay to the local leader. It sends close code 4014 if the leader crashes.
 
     Clients then wait for a new token. Without a code, discord.py leaves the call.
     """
@@ -120,7 +120,7 @@ class LeaderVoiceRelay(VoiceRelay):
 
 
 class NodeVoiceBridge(asyncio.Protocol):
-    """Carries a connection that another node relays to the socket at `path`."""
+    """Pipes a connection from another node to the socket at `path`."""
 
     def __init__(self, path: Path) -> None:
         self._path = path
@@ -130,7 +130,7 @@ class NodeVoiceBridge(asyncio.Protocol):
         self._relay = VoiceRelay(cast(asyncio.Transport, transport), self._path, b"", lambda: None)
 
     def data_received(self, data: bytes) -> None:
-        """Pass data on."""
+        """Forward data."""
         self._relay.data_received(data)
 
     def connection_lost(self, exc: Exception | None) -> None:
@@ -139,7 +139,7 @@ class NodeVoiceBridge(asyncio.Protocol):
 
 
 class _Upstream(asyncio.Protocol):
-    """The owner's side of a relayed connection, in the worker that accepted it."""
+    """The leader's side of a relayed connection, in the worker that accepted it."""
 
     def __init__(self, relay: VoiceRelay) -> None:
         self._relay = relay
@@ -159,7 +159,7 @@ RelayAcceptor = Callable[[asyncio.Transport, VoiceClientInfo], asyncio.Protocol]
 
 
 class _InboundRelay(asyncio.Protocol):
-    """A relayed connection in the owner, until its caller is known."""
+    """A relayed connection in the leader, until its preamble has arrived."""
 
     def __init__(self, accept: RelayAcceptor) -> None:
         self._accept = accept
@@ -197,7 +197,7 @@ def bind_private_socket(path: Path, kind: socket.SocketKind) -> socket.socket:
 
 
 def unlink_socket(path: Path) -> None:
-    """Remove the file of a socket that is closed."""
+    """Unlink a closed socket's file."""
     path.unlink(missing_ok=True)
 
 

@@ -1,4 +1,4 @@
-"""Applications in memory, so that calls of bots and interactions read no SQL for them."""
+"""Caches applications, so bot calls and interactions don't query SQL for them."""
 
 from hearth.core.bots.request_log import RequestLogEntry
 from hearth.core.commits import Commit
@@ -14,10 +14,10 @@ class ApplicationCache:
         self._loaded: dict[int, Application] = {}
         self._version = 0
         self.pending_log_entries: dict[int, tuple[RequestLogEntry, ...]] = {}
-        """Entries for the request logs that this process has not stored yet, by application."""
+        """Unflushed request log entries, by application."""
 
     def get(self, application_id: int) -> Application | None:
-        """Return an application that was found before, unless it was deleted since."""
+        """Return a cached application, unless it has since been deleted."""
         return self._loaded.get(application_id)
 
     async def find(self, application_id: int) -> Application | None:
@@ -25,14 +25,14 @@ class ApplicationCache:
         while (application := self._loaded.get(application_id)) is None:
             version = self._version
             application = await self._metadata.get_application(application_id)
-            if self._version == version:  # Otherwise the row can be out of date already.
+            if self._version == version:  # Otherwise the row may already be stale.
                 if application is not None:
                     self._loaded[application_id] = application
                 break
         return application
 
     def apply_commit(self, commit: Commit) -> None:
-        """Keep the applications that a commit saves, and forget those that it deletes."""
+        """Update the cache from a commit."""
         for entity in commit.delete:
             if isinstance(entity, Application):
                 self._loaded.pop(entity.id, None)
@@ -43,6 +43,6 @@ class ApplicationCache:
                 self._version += 1
 
     def clear(self) -> None:
-        """Forget all applications, because a commit may have been missed."""
+        """Clear the cache, because a commit may have been missed."""
         self._loaded.clear()
         self._version += 1

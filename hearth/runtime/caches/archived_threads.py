@@ -1,4 +1,4 @@
-"""Archived threads stay in SQL. A snapshot has one only while calls use it."""
+"""Loads archived threads from SQL into snapshots while they are in use."""
 
 import asyncio
 from collections.abc import Callable, Iterable, Sequence
@@ -14,10 +14,10 @@ from hearth.runtime.aggregate import Aggregate
 from hearth.util.tasks import BackgroundTasks
 
 IDLE_TTL_S = 300.0
-"""Seconds after which an unused archived thread leaves its snapshot."""
+"""Idle seconds before an archived thread is evicted from its snapshot."""
 
 SOFT_LIMIT, OVER_LIMIT_TTL_S = 500, 30.0
-"""Archived threads in a snapshot from which on unused ones leave sooner, and these seconds."""
+"""With this many archived threads in a snapshot, the shorter timeout applies."""
 
 Publish = Callable[[Aggregate, Sequence[Entity], Sequence[Entity]], None]
 
@@ -37,9 +37,10 @@ class ArchivedThreadCache:
         """The time of the last call, by thread."""
 
     async def extend_snapshot(self, snapshot: Snapshot, channel_ids: Iterable[int]) -> Snapshot:
-        """Return a snapshot that also has the archived threads among these IDs.
+        """Return a snapshot that includes the archived threads among these IDs.
 
-        The result is for one read: its aggregate does not change, and no commit reaches it.
+        The result is for a single read: the aggregate is unchanged, and commits don't update the
+        result.
         """
         missing = {channel_id for channel_id in channel_ids if snapshot.channel(channel_id) is None}
         if not missing or snapshot.guild is None:
@@ -88,7 +89,7 @@ class ArchivedThreadCache:
         return None
 
     def unload(self, aggregates: Iterable[Aggregate]) -> None:
-        """Remove the archived threads that no call has used for a while from these aggregates."""
+        """Evict idle archived threads from these aggregates."""
         remaining = [
             thread_id
             for aggregate in aggregates
@@ -97,7 +98,7 @@ class ArchivedThreadCache:
         self._used_at = {thread_id: self._used_at[thread_id] for thread_id in remaining}
 
     def _unload(self, aggregate: Aggregate, unused_s: float) -> list[int]:
-        """Remove an aggregate's archived threads that were unused for a time; return the others."""
+        """Evict an aggregate's idle archived threads; return the rest."""
         archived = {} if aggregate.snapshot is None else aggregate.snapshot.archived
         now = self._clock.now()
         unused = {id for id in archived if now - self._used_at.setdefault(id, now) >= unused_s}

@@ -1,30 +1,30 @@
-"""Lists of commands as JSON, kept because all members of a guild load the same ones."""
+"""Caches command lists as JSON, because all members of a guild load the same ones."""
 
 from hearth.core.bots.commands.models import CommandSet
 
 MAX_BYTES = 16 << 20
-"""Maximum size of all kept lists, in bytes."""
+"""Maximum total size of the cached lists, in bytes."""
 
 CommandListKey = tuple[CommandSet, str, bool]
 """The commands, the locale, and whether the list is for DMs."""
 
 
 class CommandListCache:
-    """A cache that drops the least recently used list. A change of commands changes their key."""
+    """An LRU cache. It needs no invalidation, because changed commands have a new key."""
 
     def __init__(self) -> None:
         self._entries: dict[CommandListKey, bytes] = {}
         self._bytes = 0
 
     def get(self, key: CommandListKey) -> bytes | None:
-        """Return a list that was kept."""
+        """Return a cached list, if any."""
         found = self._entries.pop(key, None)
         if found is not None:
             self._entries[key] = found
         return found
 
     def put(self, key: CommandListKey, rendered: bytes) -> None:
-        """Keep a list."""
+        """Cache a list."""
         if key not in self._entries:
             self._entries[key] = rendered
             self._bytes += _size(rendered)

@@ -1,4 +1,4 @@
-"""Read marks: how far people have read. They are written to SQL together, every two seconds."""
+"""A write-behind buffer for read states, flushed to SQL every two seconds."""
 
 import asyncio
 import logging
@@ -12,27 +12,27 @@ from hearth.util.tasks import BackgroundTasks
 logger = logging.getLogger(__name__)
 
 FLUSH_DELAY_S = 2.0
-"""Seconds until a new read mark is written. A crash before that loses the mark."""
+"""Seconds until a read state is flushed. A crash before then loses it."""
 
 
 class ReadStateBuffer:
-    """The read marks that wait to be written."""
+    """Read states that have not been flushed yet."""
 
     def __init__(self, metadata: MetadataStore, tasks: BackgroundTasks) -> None:
         self._metadata = metadata
         self._tasks = tasks
         self._pending: dict[tuple[int, int], ReadState] = {}
         self._in_flight: dict[tuple[int, int], ReadState] = {}
-        """Marks that are being written."""
+        """Read states that are being flushed."""
         self._rewinds: set[tuple[int, int]] = set()
-        """Waiting marks that make messages unread again."""
+        """Pending read states that mark messages as unread."""
         self._flush_task: asyncio.Task[None] | None = None
         self._lock = asyncio.Lock()
 
     def set(self, user_id: int, channel_id: int, message_id: int, *, rewind: bool = False) -> None:
-        """Remember that a user has read a channel up to a message.
+        """Record that a user has read a channel up to a message.
 
-        Later messages that the user has read become unread again only with `rewind`.
+        The position moves backward only with `rewind`.
         """
         key = user_id, channel_id
         before = self._pending.get(key)
@@ -47,16 +47,16 @@ class ReadStateBuffer:
             self._flush_task = self._tasks.start(self._flush_later(), name="read-marks")
 
     def discard(self, user_id: int, channel_id: int) -> None:
-        """Drop a mark that waits to be written."""
+        """Drop a pending read state."""
         self._pending.pop((user_id, channel_id), None)
         self._rewinds.discard((user_id, channel_id))
 
     def has_unwritten(self, user_id: int) -> bool:
-        """Return whether SQL may lack a mark of this user."""
+        """Return whether this user may have unflushed read states."""
         return self._lock.locked() or any(reader == user_id for reader, _ in self._pending)
 
     def unwritten(self, channel_id: int) -> dict[int, int]:
-        """Return how far users have read a channel, as far as SQL may lack it."""
+        """Return a channel's unflushed read positions by user."""
         return {
             user_id: state.last_message_id
             for states in (self._in_flight, self._pending)
@@ -65,7 +65,7 @@ class ReadStateBuffer:
         }
 
     async def flush(self) -> None:
-        """Write all marks that wait."""
+        """Write all pending read states."""
         async with self._lock:
             states, self._pending, self._flush_task = self._pending, {}, None
             self._in_flight = states
@@ -87,7 +87,7 @@ class ReadStateBuffer:
     def _requeue(
         self, states: dict[tuple[int, int], ReadState], rewind: Collection[tuple[int, int]]
     ) -> None:
-        """Let marks wait again. Newer marks of the same channel win."""
+        """Requeue read states. Newer ones for the same channel win."""
         for key, state in states.items():
             if key in rewind and key in self._pending:
                 self._rewinds.add(key)

@@ -1,4 +1,4 @@
-"""Relationships between users, cached because each direct message asks for them."""
+"""Caches relationships between users, because every direct message checks them."""
 
 from collections.abc import Iterable
 
@@ -59,6 +59,6 @@ class RelationshipCache:
                 self._entries.pop((entity.user_id, entity.other_id), None)
 
     def clear(self) -> None:
-        """Forget all relationships, because a commit may have been missed."""
+        """Clear the cache, because a commit may have been missed."""
         self._entries.clear()
         self._version += 1

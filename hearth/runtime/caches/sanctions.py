@@ -12,19 +12,19 @@ from hearth.core.ports.metadata import MetadataStore
 from hearth.core.users.auth.models import DELETED, SUSPENDED, Account
 
 MAX_ENTRIES = 65_536
-"""Maximum cached answers of each query."""
+"""Maximum cached results per query."""
 
 T = TypeVar("T")
 
 
 class SanctionCache:
-    """Answers about a user's standing. Only the process that sees every write may cache them."""
+    """Queries about a user's standing, cached only in the process that sees every write."""
 
     def __init__(self, metadata: MetadataStore, *, cached: bool) -> None:
         self._metadata = metadata
         self._cached = cached
         self._caches: defaultdict[object, dict[object, Any]] = defaultdict(dict)
-        """Answers by query, then by arguments."""
+        """Results by query, then by arguments."""
         self._version = 0
 
     async def is_suspended(self, user_id: int) -> bool:
@@ -37,7 +37,7 @@ class SanctionCache:
         return found[0] if found else None
 
     async def has_verified_email(self, user_id: int) -> bool:
-        """Return whether a person has confirmed their current email address."""
+        """Return whether a user has confirmed their current email address."""
         address = await self._read(self._metadata.get_email_address, user_id)
         return address is not None and address.verified_at_ms is not None
 
@@ -48,7 +48,7 @@ class SanctionCache:
         return {id for prompt in prompts for option in prompt.options for id in option.role_ids}
 
     def invalidate(self, written: Iterable[Entity]) -> None:
-        """Drop the answers that a write may have changed. The rest outlast a database outage."""
+        """Invalidate only what a write may have changed. The rest outlasts a database outage."""
         caches, metadata = self._caches, self._metadata
         for entity in written:
             match entity:

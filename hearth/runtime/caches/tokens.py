@@ -1,4 +1,4 @@
-"""Tokens in memory: finds out who calls, without reading SQL at each call."""
+"""Caches tokens, so authenticating a call doesn't query SQL."""
 
 import hashlib
 
@@ -9,7 +9,7 @@ from hearth.core.users.models import CONTENT_INTENT_FLAGS, Application, Token
 from hearth.runtime.caches.users import UserCache
 
 MAX_REVOKED = 10_000
-"""Revoked tokens that are remembered for workers whose cache is late."""
+"""How many revoked tokens are remembered for workers whose cache lags behind."""
 
 
 class TokenCache:
@@ -21,9 +21,9 @@ class TokenCache:
         self._principals: dict[bytes, Principal] = {}
         self._revocations = 0
         self.revoked: dict[bytes, None] = {}
-        """The tokens that were revoked last."""
+        """The most recently revoked tokens."""
         self.used: set[bytes] = set()
-        """Tokens that were used since their last use was written down."""
+        """Tokens whose latest use has not been stored yet."""
 
     async def authenticate(self, token: str) -> Principal | None:
         """Return the caller with this token, or None if the token is invalid.
@@ -31,7 +31,7 @@ class TokenCache:
         The prefixes `Bot ` and `Bearer ` are optional.
         """
         bare = token.removeprefix("Bot ").removeprefix("Bearer ").strip()
-        # The HTTP door turns bytes that are not UTF-8 into lone surrogates.
+        # The HTTP parser decodes invalid UTF-8 as lone surrogates.
         digest = hashlib.sha256(bare.encode(errors="surrogateescape")).digest()
         cached = self._principals.get(digest)
         if cached is not None:
@@ -65,12 +65,12 @@ class TokenCache:
         return principal.token in self._principals
 
     def apply_commit(self, commit: Commit) -> None:
-        """Forget the tokens that a commit deletes, and those of applications that it changes."""
+        """Evict the tokens that a commit deletes, and those of applications that it changes."""
         if commit.unknown_types:  # It may revoke any token.
             self.clear()
         for entity in commit.save:
             if isinstance(entity, Application):
-                # The bot's right to read contents may have changed.
+                # The bot's access to message content may have changed.
                 cached = self._principals.items()
                 for digest in [each for each, caller in cached if caller.user_id == entity.bot_id]:
                     del self._principals[digest]
@@ -87,6 +87,6 @@ class TokenCache:
                 self._revocations += 1
 
     def clear(self) -> None:
-        """Forget all tokens, because a commit may have been missed."""
+        """Clear the cache, because a commit may have been missed."""
         self._principals.clear()
         self._revocations += 1

@@ -1,4 +1,4 @@
-"""Users in memory: one object per user for the whole process."""
+"""The process-wide user cache, with one object per user."""
 
 from collections.abc import Iterable
 
@@ -7,7 +7,7 @@ from hearth.core.ports.metadata import MetadataStore
 from hearth.core.users.models import User
 
 BATCH_SIZE = 500
-"""Users that are read again at once."""
+"""Batch size for reloading users."""
 
 
 class UserCache:
@@ -18,24 +18,24 @@ class UserCache:
         self.loaded: dict[int, User] = {}
 
     def get(self, user_id: int) -> User | None:
-        """Return a user that was loaded before."""
+        """Return a cached user."""
         return self.loaded.get(user_id)
 
     async def load(self, ids: Iterable[int]) -> None:
-        """Read the users among `ids` that are not in memory yet."""
+        """Load any of these users that are not cached yet."""
         missing = {user_id for user_id in ids if user_id not in self.loaded}
         if missing:
             for user in await self._metadata.users(missing):
                 self.loaded.setdefault(user.id, user)
 
     def apply_commit(self, commit: Commit) -> None:
-        """Keep the users that a commit saves."""
+        """Update the cache from a commit."""
         for entity in commit.save:
             if isinstance(entity, User):
                 self.loaded[entity.id] = entity
 
     async def reload(self) -> None:
-        """Read all users in memory again, because a commit may have been missed."""
+        """Reload all cached users, because a commit may have been missed."""
         ids = [*self.loaded]
         for start in range(0, len(ids), BATCH_SIZE):
             before = {user_id: self.loaded[user_id] for user_id in ids[start : start + BATCH_SIZE]}

@@ -1,4 +1,4 @@
-"""Facts about webhooks that no snapshot holds: their guilds, last uses and recent images."""
+"""Webhook data outside of snapshots: guild IDs, last-used times and recent avatars."""
 
 import logging
 from collections.abc import Awaitable, Callable
@@ -11,11 +11,11 @@ from hearth.util.tasks import BackgroundTasks
 logger = logging.getLogger(__name__)
 
 STORE_INTERVAL_MS = 60_000
-"""Minimum time between two writes of a webhook's last use."""
+"""Minimum interval between writes of a webhook's last use."""
 
 
 class WebhookCache:
-    """The caches of one process."""
+    """Per-process webhook caches."""
 
     def __init__(self, metadata: MetadataStore, tasks: BackgroundTasks) -> None:
         self._metadata = metadata
@@ -25,7 +25,7 @@ class WebhookCache:
         self._used_ms: dict[int, int] = {}
         self._stored_ms: dict[int, int] = {}
         self.avatars: dict[tuple[int, str], tuple[float, str]] = {}
-        """Hashes of images by webhook and `avatar_url`, with the time at which each expires."""
+        """Image hashes and their expiry, by webhook and `avatar_url`."""
         self.download: Callable[[str, int], Awaitable[bytes | None]] | None = None
         """Store the image at a URL for a webhook and return its blob, if the operator allows."""
 
@@ -39,7 +39,7 @@ class WebhookCache:
         return guild_id
 
     def record_use(self, webhook_id: int, wall_ms: int) -> None:
-        """Remember that a webhook is used now. Returns at once."""
+        """Record a webhook's use without waiting for the write."""
         self._used_ms[webhook_id] = wall_ms
         if wall_ms - self._stored_ms.get(webhook_id, 0) >= STORE_INTERVAL_MS:
             self._stored_ms[webhook_id] = wall_ms
@@ -53,7 +53,7 @@ class WebhookCache:
             logger.debug("use not stored webhook=%d", use.webhook_id)
 
     async def last_uses(self, guild_id: int, webhook_ids: list[int]) -> dict[int, int]:
-        """Return the time of the last use of those webhooks of a guild that were used."""
+        """Return when each of a guild's webhooks was last used, omitting unused ones."""
         stored = await self._metadata.get_webhook_uses(guild_id)
         return {
             id: used_ms

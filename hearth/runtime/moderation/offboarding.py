@@ -1,6 +1,6 @@
-"""Adds the consequences to each commit that ends a membership or bans a user.
+"""Adds side effects to every commit that ends a membership or bans a user.
 
-`GuildScope.commit` calls this, so leaving, kicks, bans, prunes and undos all have them.
+`GuildScope.commit` calls this, so it covers leaves, kicks, bans, prunes and undos alike.
 """
 
 from collections.abc import Sequence, Set
@@ -44,7 +44,7 @@ async def offboard(
     save: Sequence[Entity],
     delete: Sequence[Entity],
 ) -> OffboardingChanges:
-    """End the personal access of those who go, remember their sanctions, and pause their bots."""
+    """Revoke departing users' personal access, record their sanctions, and pause their bots."""
     result = OffboardingChanges()
     leaving = {entity.user_id: entity for entity in delete if isinstance(entity, Member)}
     banned = {entity.user_id for entity in save if isinstance(entity, Ban)}
@@ -71,7 +71,7 @@ async def offboard(
         if member := leaving.get(user_id):
             row = replace(
                 row,
-                # A kick or ban is the decision that the queue waits for.
+                # A kick or ban resolves the pending queue item.
                 queued=bool(member.holds & Hold.QUEUE) and user_id not in expelled,
                 mute=member.mute,
                 deaf=member.deaf,
@@ -105,7 +105,7 @@ async def pardon(
 async def _owned_bots(
     runtime: Runtime, before: Snapshot, save: Sequence[Entity], owner_ids: Set[int]
 ) -> list[tuple[int, Member]]:
-    """Return the members that these people own, as the commit leaves them, each with its owner."""
+    """Return the bot members that these users own, as of the commit, with their owners."""
     if not owner_ids:
         return []
     guild = before.required_guild

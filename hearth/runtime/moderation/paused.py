@@ -1,4 +1,4 @@
-"""Pauses the invites, webhooks, templates and applications of sanctioned people.
+"""Pauses the invites, webhooks, templates and applications of sanctioned users.
 
 The state is computed at each use, so lifting or undoing a sanction needs no cleanup.
 """
@@ -50,7 +50,7 @@ async def is_silenced(runtime: Runtime, snapshot: Snapshot, user_id: int) -> boo
 
 
 async def is_invite_paused(runtime: Runtime, snapshot: Snapshot, invite: Invite) -> bool:
-    """Return whether an invite lets nobody in because of a sanction."""
+    """Return whether a sanction has paused an invite."""
     needs = P.CREATE_INSTANT_INVITE
     return await is_paused(runtime, snapshot, invite.inviter_id, needs, invite.channel_id)
 

@@ -1,8 +1,8 @@
 """Enforces timeouts, holds, verification levels and blocks on every operation.
 
-A sanctioned caller may read, and call the operations named here. Everything else in the guild or
-DM is refused, so a new operation needs no check of its own. Kicked and banned people never get
-this far, because scopes admit only members. Disabled accounts have no valid token.
+A sanctioned caller may read, and call the operations named here. Everything else in the guild or DM
+is rejected, so a new operation needs no check of its own. Kicked and banned users never get this
+far, because scopes admit only members. Disabled accounts have no valid token.
 """
 
 from typing import Any
@@ -51,11 +51,11 @@ ALWAYS_ALLOWED = frozenset(
         "delete_ack",
         "mark_cases_seen",
         "note_refused_answer",
-        # Deleting one's own
+        # Deleting one's own content
         "delete_message",
         "delete_my_join_request",
         "delete_my_message_reaction",
-        # Asking moderators
+        # Contacting moderators
         "appeal_ban",
         "report_member",
         "report_message",
@@ -97,7 +97,7 @@ async def enforce_sanctions(scope: GuildScope, operation: Operation, body: Any =
 
 
 async def sanction_error(runtime: Runtime, snapshot: Snapshot, member: Member) -> ApiError | None:
-    """Return the refusal for a member who may only read in a guild, or None."""
+    """Return the error for a member who may only read in a guild, or None."""
     if is_read_only(snapshot, member, runtime.wall_ms()):
         return ApiError(MISSING_PERMISSIONS, {"reason": read_only_reason(member)})
     if runtime.user(member.user_id).bot:
@@ -111,7 +111,7 @@ async def sanction_error(runtime: Runtime, snapshot: Snapshot, member: Member) -
 
 
 async def _shares_sanction(runtime: Runtime, snapshot: Snapshot, bot: Member) -> bool:
-    """Return whether a bot is capped at a sanctioned person, or is theirs alone."""
+    """Return whether a bot is capped by a sanctioned user, or belongs only to them."""
     if snapshot.is_stranded(bot.user_id):
         return True
     integration = snapshot.integrations.get(bot.user_id)
@@ -124,7 +124,7 @@ async def _shares_sanction(runtime: Runtime, snapshot: Snapshot, bot: Member) ->
 
 
 def _is_harmless(scope: GuildScope, member: Member, error: ErrorSpec, name: str, body: Any) -> bool:
-    """Return whether this use of an otherwise refused operation is allowed."""
+    """Return whether this use of an otherwise rejected operation is allowed."""
     is_self = scope.params.get("user_id", member.user_id) == member.user_id
     match name:
         case "request_voice_state":  # Hanging up, or muting oneself.
@@ -135,17 +135,17 @@ def _is_harmless(scope: GuildScope, member: Member, error: ErrorSpec, name: str,
         case "update_my_guild_member" | "update_my_nick" | "update_guild_member" if body:
             fields = {key: value for key, value in asdict(body).items() if value is not UNSET}
             if member.holds == Hold.AUTOMOD:
-                fields.pop("nick", None)  # A new nickname is the way out of this hold.
+                fields.pop("nick", None)  # Changing the nickname lifts this hold.
             only_clears = fields.keys() <= {"avatar", "banner", "bio"} and not any(fields.values())
             return is_self and only_clears
-        case "put_onboarding_responses" | "claim_imported_author":  # Steps of joining.
+        case "put_onboarding_responses" | "claim_imported_author":  # Onboarding steps.
             return error is VERIFICATION_TOO_HIGH
         case _:
             return False
 
 
 async def _enforce_frozen_dm(scope: GuildScope, name: str) -> None:
-    """Freeze a DM if either person is deleted or blocks the other. Both can still close it."""
+    """Freeze a DM if either user is deleted or blocks the other. Both can still close it."""
     if (
         scope.snapshot.channels[scope.aggregate.id].type != ChannelType.DM
         or name == "delete_channel"

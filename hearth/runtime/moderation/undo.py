@@ -1,6 +1,6 @@
-"""Records the commits of moderators with everything that an undo needs.
+"""Records moderators' commits so that they can be undone.
 
-`GuildScope.commit` calls this for each commit with an audit entry, so no operation can forget it.
+`GuildScope.commit` calls this for every commit with an audit entry, so no operation can forget to.
 """
 
 from collections import defaultdict
@@ -28,7 +28,7 @@ from hearth.core.moderation.undo.models import (
 from hearth.runtime.runtime import Runtime
 
 PER_USER_ACTIONS = frozenset({20, 22, 23, 24, 25})
-"""Types of audit entries that make one action for each user: kick, ban, unban, change, roles."""
+"""Audit entry types with one action per user: kick, ban, unban, member update, role update."""
 
 PER_COMMIT_ACTIONS = frozenset({10, 11, 12, 13, 14, 15, 21, 30, 31, 32, 112})
 """Types whose commit is one action: channels, overwrites, prune, roles, a deleted thread."""
@@ -53,7 +53,7 @@ async def record_commit(
     pairs += [(each, None) for each in delete if isinstance(each, UndoableEntity)]
     if entries[0].action_type in PER_COMMIT_ACTIONS:
         if any(_is_bot_role(pair) for pair in pairs):
-            return []  # A bot came or left, which only its owner can repeat.
+            return []  # A bot joined or left, which only its owner can redo.
         return await record_action(runtime, _action_from_entry(entries[0]), pairs)
     by_user: defaultdict[int, list[EntityChange]] = defaultdict(list)
     for pair in pairs:
@@ -72,7 +72,7 @@ async def record_commit(
 async def record_action(
     runtime: Runtime, action: ModeratorAction, pairs: Sequence[EntityChange]
 ) -> list[Entity]:
-    """Return an action with the effects of `pairs`, and what is kept for it; or nothing."""
+    """Return the action for the changes in `pairs`, if any, with its retained data."""
     effects = tuple(
         [await _with_lost_access(runtime, action, each) for each in compute_effects(pairs)]
     )
@@ -107,7 +107,7 @@ async def record_action(
 
 
 async def _with_lost_access(runtime: Runtime, action: ModeratorAction, effect: Effect) -> Effect:
-    """Add the threads, also archived ones, and the personal access that removed members lose."""
+    """Add the thread memberships (even archived) and access that removed members lose."""
     if not isinstance(effect, MembersRemoved):
         return effect
     joined = await runtime.metadata.threads_joined_by(action.guild_id, effect.user_ids)
@@ -117,7 +117,7 @@ async def _with_lost_access(runtime: Runtime, action: ModeratorAction, effect: E
 
 
 def icon_path(role_id: int) -> str:
-    """Return the path of the `Asset` of a role's icon."""
+    """Return the `Asset` path for a role icon."""
     return f"role-icons/{role_id}"
 
 

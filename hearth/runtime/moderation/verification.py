@@ -40,7 +40,8 @@ async def _is_exempt(runtime: Runtime, snapshot: Snapshot, member: Member) -> bo
         return True
     guild, roles = snapshot.required_guild, {*member.roles}
     if roles and ONBOARDING_FEATURE in guild.features:
-        roles -= await runtime.sanctions.onboarding_roles(guild.id)  # Anybody can pick these.
+        # These roles are self-assignable.
+        roles -= await runtime.sanctions.onboarding_roles(guild.id)
     return bool(
         roles or resolve_permissions(snapshot, member, None, runtime.wall_ms()) & P.ADMINISTRATOR
     )

@@ -1,49 +1,49 @@
-"""When people last did something, which tells a reader from an open but idle client."""
+"""Tracks user activity, to distinguish active users from idle clients."""
 
 from collections.abc import Callable
 
 from hearth.core.ports.clock import Clock
 
 RECONNECT_GRACE_S = 5.0
-"""Time after which a person without any connection counts as away. Reloading a page takes less."""
+"""A disconnected user counts as away after this long. A page reload takes less."""
 
 DISCONNECT_TTL_S = 60.0
-"""Time for which a closed connection is remembered. Its client can still be shown as online."""
+"""How long a closed connection is remembered. Its client may still appear online."""
 
 WRITE_METHODS = frozenset({"POST", "PUT", "PATCH", "DELETE"})
-"""Methods of HTTP requests that clients send when a person does something."""
+"""HTTP methods that indicate user activity."""
 
 
 class ActivityTracker:
-    """The last deed of each person, in monotonic seconds, and news of clients that vanished."""
+    """Each user's last activity in monotonic seconds, and callbacks for dropped clients."""
 
     def __init__(self, clock: Clock) -> None:
         self._clock = clock
         self.active_at: dict[int, float] = {}
         self.disconnected_at: dict[int, float] = {}
-        """When the last connection of a person closed, until there is a new one."""
+        """When each disconnected user's last connection closed."""
         self.visitors: set[int] = set()
-        """Users who were here since `flush_last_seen` last saved them."""
+        """Users seen since the last `flush_last_seen`."""
         self.day = 0
-        """The last day on which everybody with a connection was added to `visitors`."""
+        """The last day on which everyone with a connection was added to `visitors`."""
         self.hooks: list[Callable[[int, float], None]] = []
-        """Called with a person and the last sign of life of a client that vanished."""
+        """Called with the user and the last-seen time of a dropped client."""
 
     def record(self, user_id: int) -> None:
-        """Remember that a person did something now."""
+        """Record activity by a user."""
         self.active_at[user_id] = self._clock.now()
         self.visitors.add(user_id)
 
     def on_disconnect(self, user_id: int) -> None:
-        """Note that a person has no connection any more."""
+        """Record that a user's last connection has closed."""
         self.disconnected_at[user_id] = self._clock.now()
 
     def on_connect(self, user_id: int) -> None:
-        """Note that a person has a connection."""
+        """Record that a user has a connection."""
         self.disconnected_at.pop(user_id, None)
 
     def remaining_grace_s(self, user_id: int) -> float:
-        """Return the seconds for which a person who has just left may still come back."""
+        """Return the remaining grace period of a user who just disconnected, in seconds."""
         disconnected_at = self.disconnected_at.get(user_id)
         return (
             0.0
@@ -52,16 +52,17 @@ class ActivityTracker:
         )
 
     def on_client_lost(self, user_id: int, last_seen: float) -> None:
-        """Note that a client vanished without a goodbye; it was last `last_seen` at this time.
+        """Record that a client dropped without closing, and when it was `last_seen`.
 
-        The person may not have seen what came since. Other devices count again once they are used.
+        The user may have missed everything since then. Other devices count again once they are
+        used.
         """
         self.active_at.pop(user_id, None)
         for hook in self.hooks:
             hook(user_id, last_seen)
 
     def prune(self, before: float) -> None:
-        """Drop people who have done nothing since `before`."""
+        """Drop users who have done nothing since `before`."""
         for user_id in [user_id for user_id, at in self.active_at.items() if at < before]:
             del self.active_at[user_id]
         cutoff = self._clock.now() - DISCONNECT_TTL_S

@@ -1,4 +1,4 @@
-"""The alerts for operators, as a process keeps them in memory."""
+"""In-memory state for operator alerts."""
 
 import asyncio
 
@@ -6,27 +6,27 @@ from hearth.core.operator.models import Alert, AlertText
 
 
 class AlertState:
-    """All alerts by key. The owner's memory has the truth, because SQL can be full or away."""
+    """All alerts by key. The leader's memory is authoritative, since SQL may be full or down."""
 
     def __init__(self) -> None:
         self.logged: dict[str, AlertText | None] = {}
-        """The problems that this process has written to its log. None is the end of one."""
+        """The problems that this process has logged. None marks a resolved one."""
         self.pending: dict[str, AlertText | None] = {}
-        """Changes that wait until the stored alerts are read. None clears an alert."""
+        """Changes queued until the stored alerts are loaded. None clears an alert."""
         self.by_key: dict[str, Alert] = {}
         self.loaded = False
         """Whether the stored alerts were read."""
         self.unsaved: set[str] = set()
         """Keys of the alerts that differ from their stored form."""
         self.operator_ids: list[int] = []
-        """The operators at the last look, for the time in which the database is away."""
+        """The last known operators, for use during a database outage."""
         self.lock = asyncio.Lock()
         """Held while alerts are read, changed or stored."""
         self.changed = asyncio.Event()
         """Set when an email may be due."""
 
     def active(self) -> list[Alert]:
-        """Return the alerts that are not cleared, the newest first."""
+        """Return the active alerts, newest first."""
         alerts = [alert for alert in self.by_key.values() if alert.raised_at_ms is not None]
         return sorted(alerts, key=lambda alert: (-(alert.raised_at_ms or 0), alert.key))
 

@@ -1,4 +1,4 @@
-"""The memory of automod for one guild, in the process that owns the guild."""
+"""One guild's in-memory automod state, held by the leader."""
 
 import asyncio
 
@@ -8,19 +8,19 @@ from hearth.core.moderation.automod.spam import SpamDetector
 
 
 class AutomodState:
-    """Compiled rules and recent messages. A new owner starts with an empty one."""
+    """Compiled rules and recent messages. A new leader starts with an empty one."""
 
     def __init__(self) -> None:
         self.recent = SpamDetector()
         self.slow_until = 0.0
         """Until this time, texts are matched in a thread, because matching was slow."""
         self.error_reported_at: dict[int, float] = {}
-        """The time at which the moderators last heard of a fault, by rule."""
+        """When moderators were last notified of a failure, by rule."""
         self._compiled: dict[int, tuple[AutomodRule, KeywordMatcher | str]] = {}
         self._compile_lock = asyncio.Lock()
 
     async def matcher(self, rule: AutomodRule) -> KeywordMatcher:
-        """Return the words of a rule, compiled in a thread at the first use; raise if they fail."""
+        """Return a rule's matcher, compiled in a thread on first use; raise if that fails."""
         compiled = self._compiled.get(rule.id)
         if compiled is None or compiled[0] is not rule:
             async with self._compile_lock:
@@ -35,13 +35,13 @@ class AutomodState:
         return compiled[1]
 
     def evict(self, rule_id: int) -> None:
-        """Free the memory of a rule that was changed or deleted."""
+        """Evict a rule that was changed or deleted."""
         self._compiled.pop(rule_id, None)
         self.error_reported_at.pop(rule_id, None)
 
 
 def _compile(rule: AutomodRule) -> KeywordMatcher | str:
-    """Return the words of a rule, or why they fail. A failure is kept too: trying takes time."""
+    """Return a rule's matcher or its error. Errors are cached too, since compiling is slow."""
     try:
         return KeywordMatcher(rule)
     except Exception as error:  # noqa: BLE001 - `AutomodState.matcher` raises it again at each use

@@ -1,4 +1,4 @@
-"""The state of the work on imported authors, in the process that owns the aggregates."""
+"""The leader's state for imported authors and claims."""
 
 import asyncio
 from weakref import WeakValueDictionary

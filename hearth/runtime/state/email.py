@@ -1,4 +1,4 @@
-"""The state of outgoing email: the mail server, the queue's signal, and the limits."""
+"""State for outgoing email: the mailer, the queue's wakeup event and the limits."""
 
 import asyncio
 
@@ -6,18 +6,18 @@ from hearth.core.notifications.email.ports import Mailer
 
 
 class EmailState:
-    """Email as this process sees it. Email is off while there is no `mailer`."""
+    """Per-process email state. Email is disabled without a `mailer`."""
 
     def __init__(self) -> None:
         self.mailer: Mailer | None = None
         self.name = "Hearth"
-        """The name of this server, as emails tell it."""
+        """The server name shown in emails."""
         self.text_allowed = True
         """Whether the operator allows the text of messages in digests."""
         self.wakeup = asyncio.Event()
-        """Set when a letter enters the queue."""
+        """Set when an email is queued."""
         self.sent_ids: set[int] = set()
-        """Letters that were sent, while a full disk keeps them in the queue."""
+        """Sent emails that could not be dequeued because the disk is full."""
 
     @property
     def is_enabled(self) -> bool:

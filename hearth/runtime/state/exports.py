@@ -15,6 +15,6 @@ class ExportState:
         self.lock = asyncio.Lock()
         """Held while a data export is written or deleted."""
         self.progress: dict[int, ExportProgress] = {}
-        """The progress of the guild's export that is being written, by its ID."""
+        """Progress of the running guild export, by its ID."""
         self.console_ids: dict[int, int] = {}
         """The ID of the console's last export, by guild. A restart deletes these files."""

@@ -11,7 +11,7 @@ class FileState:
 
     def __init__(self) -> None:
         self.presigner: DirectTransfer | None = None
-        """Signed addresses for clients, if the files are in a bucket."""
+        """Signed URLs for clients, if the files are in a bucket."""
         self.ingest_tasks: dict[str, asyncio.Task[ApiError | None]] = {}
         """The direct uploads that this process is reading from the bucket, by name."""
         self.gc_lock = asyncio.Lock()

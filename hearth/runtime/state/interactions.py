@@ -1,6 +1,6 @@
-"""Interactions in the memory of the owner: those that wait for a bot, and the recent answered ones.
+"""The leader's pending and recently answered interactions.
 
-An answer must not wait for SQL, so rows are written together a moment later.
+Responses must not wait for SQL, so rows are written behind in batches.
 """
 
 import asyncio
@@ -24,38 +24,38 @@ FLUSH_DELAY_S = 0.25
 """Seconds until a change is written. A crash before that loses the change."""
 
 RETRY_DELAY_S = 5.0
-"""Seconds until the next attempt if the database refuses to write."""
+"""Retry delay after a failed write, in seconds."""
 
 MAX_CACHED = 2000
-"""Maximum written rows of one kind that stay in memory."""
+"""Maximum flushed rows cached per table."""
 
 MAX_UNWRITTEN = 50_000
-"""Maximum rows of one kind that wait for a database which refuses to write."""
+"""Maximum unflushed rows per table while writes are failing."""
 
 Row = TypeVar("Row", Interaction, EphemeralMessage)
 
 
 class PendingInteraction(Struct, kw_only=True):
-    """An interaction without an answer. `deadline` is in monotonic seconds."""
+    """An interaction without a response. `deadline` is in monotonic seconds."""
 
     interaction: Interaction
     nonce: str | int | None
     deadline: float
     custom_id: str = ""
-    """That of the component or the modal."""
+    """The custom ID of the component or modal."""
     by_http: bool = False
     offline: bool = False
     """Whether the bot uses the gateway, and appeared offline when the interaction began."""
     rejected: bool = False
-    """Whether a callback was refused."""
+    """Whether a callback was rejected."""
     responding: bool = False
     """Whether a callback is running."""
     done: asyncio.Event = field(default_factory=asyncio.Event)
-    """Set once the interaction has an answer or has failed."""
+    """Set once the interaction has a response or has failed."""
 
 
 class WriteBehindCache(Generic[Row]):
-    """The rows of one table: the recent ones from memory, all others from SQL."""
+    """A write-behind cache for one table."""
 
     def __init__(
         self, read: Callable[[int], Awaitable[Row | None]], on_change: Callable[[], None]
@@ -63,11 +63,11 @@ class WriteBehindCache(Generic[Row]):
         self._read: Callable[[int], Awaitable[Row | None]] = read
         self._on_change = on_change
         self._rows: dict[int, Row | None] = {}
-        """The rows by ID, from the oldest change on. None is a deleted row."""
+        """Rows by ID, least recently changed first. None marks a deletion."""
         self._unwritten: dict[int, Row] = {}
 
     def get(self, id: int) -> Row | None:
-        """Return the present form of a row that was found a moment ago, or None."""
+        """Return the current version of a recently fetched row, or None."""
         return self._rows.get(id)
 
     async def find(self, id: int) -> Row | None:
@@ -98,7 +98,7 @@ class WriteBehindCache(Generic[Row]):
         self._rows[row.id] = None
 
     async def write(self, metadata: MetadataStore) -> None:
-        """Write all changes. Raises `StorageFullError`; the changes then go on waiting."""
+        """Write all changes. On `StorageFullError`, they remain pending."""
         while len(self._unwritten) > MAX_UNWRITTEN:
             oldest = next(iter(self._unwritten))
             del self._unwritten[oldest], self._rows[oldest]
@@ -125,18 +125,18 @@ class InteractionState:
         self._metadata = metadata
         self._tasks = tasks
         self.pending: dict[int, PendingInteraction] = {}
-        """Interactions without an answer by ID, oldest first."""
+        """Interactions without a response by ID, oldest first."""
         self.watching = False
         """Whether a task watches the deadlines."""
         self.acknowledged = WriteBehindCache(metadata.get_interaction, self._schedule_flush)
         self.ephemeral = WriteBehindCache(metadata.get_ephemeral_message, self._schedule_flush)
         self.endpoints: InteractionTransport | None = None
-        """The client for interactions by HTTP, if the operator switched them on."""
+        """The client for HTTP interactions, if the operator has enabled them."""
         self._flush_scheduled = False
         self._lock = asyncio.Lock()
 
     async def flush(self) -> None:
-        """Write all changes now. If the database refuses, they are written later."""
+        """Write all changes now, or retry later if that fails."""
         async with self._lock:
             try:
                 await self.acknowledged.write(self._metadata)
@@ -152,7 +152,7 @@ class InteractionState:
     def _schedule_flush(self, delay_s: float = FLUSH_DELAY_S) -> None:
         if not self._flush_scheduled:
             self._flush_scheduled = True
-            with suppress(RuntimeError):  # The process is stopping, and writes at its end.
+            with suppress(RuntimeError):  # The process is stopping, and flushes on exit.
                 self._tasks.start(self._flush_later(delay_s), name="interactions")
 
     async def _flush_later(self, delay_s: float) -> None:

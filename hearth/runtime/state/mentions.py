@@ -1,13 +1,10 @@
-"""Whether new messages still have to be searched for mentions."""
+"""Tracks whether new messages still need to be scanned for mentions."""
 
 import asyncio
 
 
 class MentionState:
-    """`is_dirty` is set by each write to the message log.
-
-    All who count mentions take the `lock`.
-    """
+    """Every log write sets `is_dirty`. Hold `lock` while counting mentions."""
 
     def __init__(self) -> None:
         self.is_dirty = False

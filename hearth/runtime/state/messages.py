@@ -17,9 +17,9 @@ class MessageState:
     def __init__(self) -> None:
         self.compactor: Compactor | None = None
         self.undo_locks: WeakValueDictionary[int, asyncio.Lock] = WeakValueDictionary()
-        """By guild: held while messages move between the log and their kept copies."""
+        """Per guild: held while messages move between the log and their retained copies."""
         self.consumer_locks = defaultdict[str, asyncio.Lock](asyncio.Lock)
-        """By consumer of the journal: held during each of its steps."""
+        """Per journal consumer: held during each step."""
         self.preview_links: Callable[[Aggregate, Message], None] = lambda aggregate, message: None
         """Add link previews to a message in the background, unless the operator turned them off."""
         self.gif_search: GifSearch | None = None

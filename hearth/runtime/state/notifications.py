@@ -11,6 +11,6 @@ class NotificationState:
 
     def __init__(self) -> None:
         self.push_transports: dict[str, PushTransport] = {}
-        """The ways to notify people who are away, by the name that devices are registered with."""
+        """Push transports, by the name that devices register with."""
         self.unsaved_decisions: Callable[[int], Sequence[Decision]] = lambda user_id: ()
-        """Return a person's decisions about notifications that are not saved yet."""
+        """Return a user's unflushed notification decisions."""

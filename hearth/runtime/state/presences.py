@@ -1,4 +1,4 @@
-"""The presences that are on their way from users to guilds, in the owner (decision 0124)."""
+"""The leader's queue of presence changes for guilds."""
 
 from hearth.core.users.presence import MAX_PRESENCE_BATCH, PresenceChange
 from hearth.util.batches import Batcher
@@ -15,4 +15,4 @@ class PresenceFanout:
         self.waiting: dict[int, list[PresenceChange]] = {}
         """The changes for each guild that must be loaded first, in order."""
         self.loads = Batcher[int](tasks, "presences", MAX_PRESENCE_BATCH, sequential=True)
-        """These guilds. They load a few at a time, because a bot can have thousands."""
+        """Guilds waiting to load. They load in small batches, because a bot can be in thousands."""

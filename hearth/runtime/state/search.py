@@ -6,12 +6,11 @@ from hearth.core.messages.search.index import SearchIndex
 
 
 class SearchState:
-    """Tells whether the index can be searched, and how old its newest gap is.
+    """The search index's readiness and lag.
 
-    `ready` is set once the index has all messages. `reindexing` means that some of them still have
-    the words of an earlier version. `behind_since` is the monotonic time of the oldest message that
-    is missing, or None. `row` is the last row of the journal that the index has. All changes to the
-    index hold the lock `lock`.
+    `ready` is set once all messages are indexed. `reindexing` means that some were tokenized by an
+    older version. `behind_since` is the monotonic time of the oldest unindexed message, or None.
+    `row` is the last indexed journal row. Hold `lock` to modify the index.
     """
 
     def __init__(self, index: SearchIndex | None) -> None:

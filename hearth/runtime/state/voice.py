@@ -11,10 +11,10 @@ class VoiceServices:
 
     def __init__(self) -> None:
         self.check: Callable[[], Awaitable[Sequence[MediaRoute]]] | None = None
-        """Find the ways to the media server, if there is one; raise OSError if that fails."""
+        """Find the routes to the media server, if there is one; raise OSError on failure."""
         self.relays: Callable[[int], Sequence[IceServer]] = lambda user_id: ()
         """Return the relays that a user can try; guests have the ID 0."""
         self.health: Callable[[], Sequence[MediaHealth]] = lambda: ()
         """Return the state of each media process."""
         self.nodes: VoiceNodeRegistry | None = None
-        """The nodes that carry voice, in the owner of a cluster."""
+        """The cluster's voice nodes. Leader only."""

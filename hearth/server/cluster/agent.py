@@ -1,7 +1,7 @@
-"""This process as a node of a cluster: it joins the others, and waits until it owns the server.
+"""The node agent: joins the cluster and waits to become the leader.
 
-Gossip and leases run on a thread with an event loop of their own, so that a busy server keeps its
-lease. If the lease is lost, the process ends at once.
+Gossip and leases run on a dedicated thread and event loop, so a busy server keeps its lease. The
+process exits immediately if the lease is lost.
 """
 
 import asyncio
@@ -77,23 +77,23 @@ SLOT, SLOTS = 0, 1
 """One node owns all aggregates."""
 
 EXIT_LEASE_LOST = 75
-"""Exit code of a node that must start again, because another one may own the server now."""
+"""Exit code of a node that must restart, because another one may now be the leader."""
 
 MAX_DATABASE_SKEW_S = MAX_CLOCK_SKEW_S / 3
-"""Maximum difference between the clocks of a node and of the database."""
+"""Maximum clock skew between a node and the database."""
 
 GOSSIP_DELAY_S = 2.0
-"""Time in which gossip tells that other nodes stop too."""
+"""How long gossip takes to reveal that other nodes are stopping too."""
 
 LEADER_STOP_TIMEOUT_S = 20.0
-"""Maximum time for which a node that stops waits for an owner that stops too."""
+"""How long a stopping node waits for a leader that is also stopping."""
 
 POLL_INTERVAL_S = 0.1
-"""Interval at which the view of the workers is renewed."""
+"""How often the workers' cluster view is refreshed."""
 
 
 class NodeAgent:
-    """This node, whose workers listen at `url`. Create it on the event loop of the server."""
+    """The agent of a node whose workers listen at `url`. Create it on the main event loop."""
 
     def __init__(self, config: Config, url: str) -> None:
         cluster = config.cluster
@@ -153,11 +153,9 @@ class NodeAgent:
             self.tls = tls.NodeTls(config, self)
 
     async def join(self, *, rejoining: bool) -> None:
-        """Become a member.
+        """Join the cluster. `rejoining` means that this node's workers are already running.
 
-        Raises `StorageOpenError`, which names the setting to change, and OSError.
-
-        `rejoining` says that the workers of this node run already.
+        Raises OSError, or `StorageOpenError` naming the setting to change.
         """
         self._lock = lock_directory(self._data)
         require_no_rollback(self._data)
@@ -176,14 +174,14 @@ class NodeAgent:
             return
         storage = self._config.storage
         assert storage.messages is not None
-        # With a current copy, this node can take over within a second.
+        # With a current replica, this node can take over within a second.
         self._follower = follow_messages(self._data, storage.messages, storage.map_size_bytes)
         self.health.follower = self._follower
         self._index = Standby(self._config, self._follower.confirmed, self._follower.compact)
         self._standby.start(self._index.run(), name="standby")
 
     async def wait_for_leadership(self) -> None:
-        """Wait until this node owns the server, and prepare the data directory."""
+        """Wait until this node is the leader, and prepare the data directory."""
         assert self._elected is not None
         leadership = await self._run_on_cluster_loop(_await_shielded(self._elected))
         await self._stop_following()
@@ -194,19 +192,19 @@ class NodeAgent:
         logger.info("this node is the leader now epoch=%d", leadership.epoch)
 
     def has_lease(self) -> bool:
-        """Return whether the lease of this node is valid. Every thread may ask."""
+        """Return whether this node's lease is valid. Thread-safe."""
         lease = None if self._node is None else self._node.lease
         return lease is not None and lease.holds(now(), SLOT)
 
     def create_feed(self) -> Feed:
-        """Return the bus of this node, which is the owner."""
+        """Return the bus of this node, which is the leader."""
         assert self.leadership is not None
         return Feed(self.leadership.epoch)
 
     def create_leader(
         self, runtime: Runtime, gateway: Gateway, path: Path, **kwargs: Any
     ) -> ClusterLeader:
-        """Return the owner that the workers of all nodes reach from now on."""
+        """Return the leader service, and expose it to the workers of all nodes."""
         helpers, address = open_helpers(runtime), self._address
         leader = ClusterLeader(
             runtime, gateway, path, address, helpers, lambda: self._healthy_nodes, **kwargs
@@ -216,11 +214,11 @@ class NodeAgent:
         return leader
 
     async def retire(self, *, entire_node: bool) -> None:
-        """Take no slot any more, and wait until nobody needs this process.
+        """Stop standing for election, and wait until this process is no longer needed.
 
-        If the `entire_node` node stops, its workers end first. A node that has just started does
-        not vote yet, so the others could lose their majority. If all nodes stop, the owner needs
-        its lease until it has saved their sessions.
+        With `entire_node`, its workers exit first. A freshly started node cannot vote yet, so
+        leaving early could cost the others their quorum. If all nodes are stopping, the leader
+        needs its lease until it has saved their sessions.
         """
         self.health.is_candidate = False
         deadline, gossiped_at = now() + HANDOVER_TIMEOUT_S, now() + GOSSIP_DELAY_S
@@ -238,7 +236,7 @@ class NodeAgent:
         await self._run_on_cluster_loop(self._share_identity())
 
     async def peer_addresses(self) -> list[NodeAddress]:
-        """Return the addresses of the other nodes that run."""
+        """Return the addresses of the other live nodes."""
 
         async def collect() -> list[NodeAddress]:
             assert self._node is not None
@@ -253,15 +251,12 @@ class NodeAgent:
             await asyncio.sleep(POLL_INTERVAL_S)
 
     async def read_note(self, name: str) -> bytes:
-        """Return what an owner has noted for all nodes, or nothing.
-
-        Raises `DatabaseUnavailableError`.
-        """
+        """Return a cluster-wide note, empty if unset. Raises `DatabaseUnavailableError`."""
         assert self._store is not None
         return await self._run_on_cluster_loop(self._store.read_note(name))
 
     async def write_note(self, name: str, content: bytes) -> None:
-        """Replace a note. This node is the owner. Raises `DatabaseUnavailableError`."""
+        """Replace a note. Leader only. Raises `DatabaseUnavailableError`."""
         assert self._store is not None
         assert self.leadership is not None
         await self._run_on_cluster_loop(self._store.write_note(name, content, self.leadership))
@@ -281,7 +276,7 @@ class NodeAgent:
             os.close(self._lock)
 
     def _can_lead(self) -> bool:
-        """Return False while another node could serve people better than this one.
+        """Return False while another node could serve users better than this one.
 
         A node that loads messages cannot serve at all. That can take an hour.
         """
@@ -319,13 +314,13 @@ class NodeAgent:
         return msgspec.msgpack.encode(work)
 
     async def _run_on_cluster_loop(self, work: Coroutine[Any, Any, T]) -> T:
-        """Run `work` on the thread of the cluster."""
+        """Run `work` on the cluster thread."""
         return await asyncio.wrap_future(asyncio.run_coroutine_threadsafe(work, self._loop))
 
-    # The thread of the cluster
+    # Cluster thread
 
     async def _search(self, job: bytes) -> bytes:
-        """Answer a job for the search index, which belongs to the event loop of the server."""
+        """Run a search index job on the main event loop, which owns the index."""
         if self._index is None:
             return b""
         response = asyncio.run_coroutine_threadsafe(self._index.answer(job), self._server_loop)
@@ -341,7 +336,7 @@ class NodeAgent:
             if not rejoining:  # Running workers keep their clients until this node is updated.
                 check_version(self.health.newer_migrations)
                 await check_storage(self._config, await self._load_identity(store))
-            # A takeover would be too late to refuse a foreign directory.
+            # A failover would be too late to reject a foreign directory.
             if not await self._prepare() and not has_data(self._data):
                 await self._check_new(store)
             await asyncio.to_thread(self._addresses.record, "metadata")
@@ -376,7 +371,7 @@ class NodeAgent:
         )
 
     async def _open_store(self, database: str) -> PostgresSlotStore:
-        """Connect to the database. Wait for one that was used before at this address."""
+        """Connect to the database, waiting for it if this address has worked before."""
 
         async def connect() -> PostgresSlotStore:
             with self._addresses.fail_if_changed():
@@ -385,9 +380,9 @@ class NodeAgent:
         return await (connect_with_retry(connect) if has_data(self._data) else connect())
 
     async def _check_new(self, store: PostgresSlotStore) -> None:
-        """Refuse to replace a server whose data directory is on another machine.
+        """Guard against replacing a server whose data directory is on another machine.
 
-        If a node has become the owner, it will share the server in a moment. This node then waits.
+        If another node has just become the leader, wait for it to share the server.
         """
         self._initialized_elsewhere = await store.has_server()
         if self._initialized_elsewhere and not await store.had_leader():
@@ -399,7 +394,7 @@ class NodeAgent:
             logger.info("no data here, waiting for the node that has the server's data directory")
 
     async def _load_identity(self, store: PostgresSlotStore) -> ServerIdentity | None:
-        """Return what the nodes share. Raises `StorageOpenError` if they have another key."""
+        """Return the cluster identity. Raises `StorageOpenError` on a key mismatch."""
         plaintext = self.key.unseal(await store.shared(self.key.seal(b"")))
         if plaintext is None:
             raise StorageOpenError(
@@ -409,7 +404,7 @@ class NodeAgent:
         return msgspec.msgpack.decode(plaintext, type=ServerIdentity) if plaintext else None
 
     async def _prepare(self) -> bool:
-        """Let the data directory belong to this server. Return False if there is none yet."""
+        """Bind the data directory to this server. Return False if there is no server yet."""
         assert self._store is not None
         identity = await self._load_identity(self._store)
         if identity is not None:
@@ -418,7 +413,7 @@ class NodeAgent:
         return identity is not None
 
     async def _prepare_later(self) -> None:
-        """Wait until the first owner has created the server."""
+        """Wait until the first leader has created the server."""
         assert self._store is not None
         while not self._prepared:
             await asyncio.sleep(2 * POLL_INTERVAL_S)
@@ -437,7 +432,7 @@ class NodeAgent:
             await self._store.share(self.key.seal(msgspec.msgpack.encode(identity)))
 
     async def _has_standby(self) -> bool:
-        """Return whether any other node works and is not stopping. The owner counts too."""
+        """Return whether any other node, including the leader, is healthy and not stopping."""
         assert self._node is not None
         assert self._node.gossip is not None
         return self._node.gossip.has_standby
@@ -458,19 +453,19 @@ class NodeAgent:
         await self._store.close()
 
     async def _step_down_if_unhealthy(self) -> None:
-        """Start again once another node should serve people instead of this one."""
+        """Restart once another node should take over as leader."""
         assert self._election is not None
         assert self._node is not None
         reason = await self.health.run(self._node, self._election, SLOT)
         self._elected = None
-        # Nothing is acknowledged from here on, so the next owner need not wait.
+        # Nothing is acknowledged from here on, so the next leader need not wait.
         await self._election.close()
         self._node.leave()
         self._restart(reason)
 
     def _on_leader_changed(self, leader: Owner) -> None:
         elected = self._elected
-        if elected is None:  # This node ends.
+        if elected is None:  # This node is exiting.
             return
         self._publish_view()
         if leader.here and not elected.done():
@@ -479,7 +474,7 @@ class NodeAgent:
             self._restart("its lease is over")
 
     def _publish_view(self) -> None:
-        """Tell the workers of this node where the owner is, and whether they are cut off."""
+        """Tell this node's workers where the leader is, and whether they are partitioned."""
         node = self._node
         assert node is not None
         assert node.lease is not None
@@ -509,9 +504,9 @@ class NodeAgent:
             return
         assert self._node is not None
         assert self._node.gossip is not None
-        # If only its member has started again, the workers of a node go on.
+        # A node's workers keep running if only its agent has restarted.
         if all(each.address != report.node.address for each in self._node.gossip.running):
-            with suppress(RuntimeError):  # The server has just ended.
+            with suppress(RuntimeError):  # The server has just stopped.
                 self._server_loop.call_soon_threadsafe(
                     self._leader.disconnect_node, report.node.address
                 )
@@ -533,12 +528,11 @@ class NodeAgent:
 
 
 async def _await_shielded(future: asyncio.Future[T]) -> T:
-    """Wait for a future that stays if this is cancelled."""
+    """Await a future, shielding it from cancellation."""
     return await asyncio.shield(future)
 
 
 def node_name(cluster: ClusterConfig) -> str:
-    """Return the name of this node."""
     return cluster.name or socket.gethostname()
 
 
@@ -558,10 +552,7 @@ def check_version(newer: Sequence[str]) -> None:
 
 
 def check_clock(ahead_s: float) -> None:
-    """Raise `StorageOpenError` if the clock of this machine is wrong.
-
-    Nodes ignore those with old times.
-    """
+    """Raise `StorageOpenError` on clock skew. Peers ignore nodes with old timestamps."""
     if abs(ahead_s) > MAX_DATABASE_SKEW_S:
         side = "ahead of" if ahead_s > 0 else "behind"
         raise StorageOpenError(

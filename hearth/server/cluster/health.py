@@ -1,4 +1,4 @@
-"""Watches whether this node of a cluster can serve people. If not, another node takes over."""
+"""Monitors whether this cluster node can serve users. If not, another node takes over."""
 
 import asyncio
 import logging
@@ -21,18 +21,21 @@ if TYPE_CHECKING:
 logger = logging.getLogger(__name__)
 
 FREE_SPACE_FACTOR = 1.25
-"""Free space of a node that may take over, as a part of the reserve. The owner needs only the
-reserve, so that two nodes with little space do not replace each other all the time."""
+"""Free space needed to take over, relative to the reserve.
+
+The leader needs only the reserve itself, so leadership doesn't flap between two nodes that are low
+on space.
+"""
 
 DATABASE_TIMEOUT_S = 3.0
-"""Seconds without an answer of the database after which a node cannot serve people."""
+"""A node is unhealthy after the database has been unresponsive for this many seconds."""
 
 VERSION_POLL_INTERVAL_S = 1.0
-"""Time between two looks at the migrations of the database."""
+"""How often the database is checked for newer migrations."""
 
 
 class HealthMonitor:
-    """The health of this node. Create it on the event loop of the server."""
+    """This node's health. Create it on the main event loop."""
 
     def __init__(self, data: Path, reserve_bytes: int, *, is_candidate: bool) -> None:
         self.is_candidate = is_candidate
@@ -44,14 +47,14 @@ class HealthMonitor:
         self.log: LmdbLog | None = None
         """The messages, once this node serves."""
         self.follower: Follower | None = None
-        """The copy of the messages while another node serves."""
+        """The replica of the messages while another node serves."""
         self.newer_migrations: list[str] = []
         """The migrations that the database has, and this version lacks."""
         self._known_migrations = {each.name for each in load_migrations()}
 
     @property
     def reason(self) -> str:
-        """Return why this node cannot serve people, or an empty text."""
+        """Return why this node cannot serve users, or an empty string."""
         fault = self._health.fault
         return "" if fault is None else fault.reason
 
@@ -65,23 +68,23 @@ class HealthMonitor:
             logger.warning("this node cannot take over; update it reason=%s", OUTDATED.reason)
 
     async def poll_version(self, store: PostgresSlotStore) -> None:
-        """Keep `newer_migrations` current until cancelled."""
+        """Keep `newer_migrations` current until canceled."""
         while True:
             await asyncio.sleep(VERSION_POLL_INTERVAL_S)
             with suppress(DatabaseUnavailableError):
                 await self.compare_version(store)
 
     async def run(self, node: LocalNode, election: Ownership, slot: int) -> str:
-        """Return the reason once this node owns the slot, and another one should take it.
+        """Wait until this node is the leader but should step down, and return why.
 
-        This runs on the event loop of the cluster, which goes on while that of the server hangs.
+        Runs on the cluster event loop, which keeps going if the main loop hangs.
         """
         gossip = node.gossip
         assert gossip is not None
         while True:
             if not self._ping_pending:
                 self._ping_pending = True
-                with suppress(RuntimeError):  # The server has just ended.
+                with suppress(RuntimeError):  # The server has just stopped.
                     self._server_loop.call_soon_threadsafe(self._on_ping)
             await asyncio.sleep(LOOK_S)
             should_step_down = self._health.look(
@@ -96,7 +99,7 @@ class HealthMonitor:
         self._health.answered()
 
     def _find_fault(self, election: Ownership) -> Fault | None:
-        """Return what keeps this node from serving people at the moment."""
+        """Return what keeps this node from serving users at the moment."""
         log, follower = self.log, self.follower
         if self.newer_migrations:
             return OUTDATED

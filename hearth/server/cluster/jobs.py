@@ -1,7 +1,4 @@
-"""The set-up of jobs in a cluster: the owner hands them out, and a worker of each node does them.
-
-`docs/decisions/0125-jobs-on-other-nodes.md` explains why.
-"""
+"""Sets up cluster jobs: the leader dispatches them, and one worker per node runs them."""
 
 import asyncio
 import hashlib
@@ -28,14 +25,14 @@ from hearth.store.search.tables import INDEX_FORMAT
 from hearth.util.metrics import Metrics
 
 FINISH_S = 2.0
-"""Time for running jobs when a worker ends. The owner repeats those that take longer."""
+"""Time for running jobs when a worker ends. The leader repeats those that take longer."""
 
 FRESH_S = 3.0
-"""Maximum age of a notification's job. The owner may have given an older one up."""
+"""Maximum age of a notification's job. The leader may have given an older one up."""
 
 
 def open_helpers(runtime: Runtime) -> NodeHelpers:
-    """Let the owner's runtime hand jobs to the nodes that are added to the result."""
+    """Let the leader's runtime hand jobs to the nodes that are added to the result."""
     assert isinstance(runtime.log, LmdbLog)
     helpers = runtime.job_dispatcher = NodeHelpers(_rules_of(runtime), runtime.log.confirmed)
     return helpers
@@ -63,7 +60,7 @@ def _hash(*settings: object) -> bytes:
 
 
 class NodeJobs:
-    """Does the jobs that the owner sends over `line`."""
+    """Does the jobs that the leader sends over `line`."""
 
     def __init__(self, runtime: Runtime, line: ClusterLeaderClient, metrics: Metrics) -> None:
         live = get_live_settings(runtime)
@@ -81,7 +78,7 @@ class NodeJobs:
         )  # fmt: skip
 
     async def close(self) -> None:
-        """Decline further jobs, and finish the running ones."""
+        """Decline additional jobs, and finish the running ones."""
         self._closing = True
         with suppress(TimeoutError):
             await asyncio.wait_for(self._runtime.tasks.wait("job"), FINISH_S)

@@ -1,6 +1,6 @@
-"""The first process of a node: it is the member of the cluster, and can become the owner.
+"""A node's first process, which runs the agent and may become the leader.
 
-It has no clients, so they stay connected if it ends. `worker.py` serves them.
+Clients connect to the workers (`worker.py`), so they stay connected if it exits.
 """
 
 import asyncio
@@ -17,7 +17,7 @@ from hearth.server.workers.supervisor import Worker
 
 
 async def serve_node(config: Config, claim: Callable[[str], None], worker: Worker) -> None:
-    """Join the cluster, and be the owner once it is this node's turn, until SIGTERM or SIGINT."""
+    """Join the cluster and lead it if elected, until SIGTERM or SIGINT."""
     stop = StopSignal(worker)
     url = socket_url(worker.sockets[0], tls=config.tls.certificate is not None)
     agent = NodeAgent(config, url)

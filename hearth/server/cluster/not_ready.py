@@ -1,4 +1,4 @@
-"""Answers on the ports of a node that cannot serve yet, so that proxies choose another one."""
+"""Responds with 503 while a node cannot serve yet, so proxies pick another one."""
 
 import asyncio
 from collections.abc import Awaitable, Callable
@@ -18,8 +18,10 @@ from hearth.server.workers.supervisor import Worker
 from hearth.util.tasks import BackgroundTasks
 
 LISTEN_DELAY_S = 10.0
-"""Time for which the ports stay closed at a usual start. Proxies send a request to another node
-after a refused connection, but not after a 503."""
+"""How long ports stay closed during a normal startup.
+
+Proxies retry on another node after a refused connection, but not after a 503.
+"""
 
 
 async def serve_unavailable_during(
@@ -29,10 +31,7 @@ async def serve_unavailable_during(
     listen_delay_s: float,
     on_waiting: Callable[[list[str]], None] = lambda addresses: None,
 ) -> None:
-    """Wait for `work`.
-
-    If it takes more than `listen_delay_s`, answer with 503, and call `on_waiting`.
-    """
+    """Wait for `work`. After `listen_delay_s`, start serving 503s and call `on_waiting`."""
     task = asyncio.ensure_future(work)
     try:
         await asyncio.wait((task,), timeout=listen_delay_s)
@@ -56,7 +55,7 @@ async def _serve_until(
         logger=http_logger,
     )
     tasks = BackgroundTasks()
-    # Closing a listener closes its socket, and this node still needs the worker's own ones.
+    # Closing a listener closes its socket, and the worker still needs the originals.
     duplicate = msgspec.structs.replace(worker, sockets=[socket.dup() for socket in worker.sockets])
     listeners = await create_listeners(config, http, load_certificate(config, tasks), duplicate)
     tasks.start(run_periodically(1.0, http.sweep), name="slow")

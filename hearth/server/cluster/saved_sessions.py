@@ -1,8 +1,8 @@
-"""Saves the sessions that wait in the owner of a cluster, and restores them in the next owner.
+"""Saves the sessions parked in a cluster's leader, and restores them in the next leader.
 
-A worker that stops gives its sessions to the owner if no other worker takes them. They are valid
-only if nothing has changed since the owner saved them. A note in the database proves that: it names
-the owner's epoch, and commands that write without being an owner delete it.
+A stopping worker parks its sessions in the leader if no other worker adopts them. They are valid
+only if nothing has changed since they were saved. A note in the database proves that: it records
+the leader's epoch, and commands that write without a leader delete it.
 """
 
 import logging
@@ -24,18 +24,21 @@ EPOCH_BYTES = 8
 
 
 class ClusterSessionStore:
-    """The saved sessions of a cluster, as its owner `agent` uses them."""
+    """A cluster's saved sessions, accessed through the leader's `agent`."""
 
     def __init__(self, config: Config, agent: ClusterMembership) -> None:
         self._address, self._agent = config.storage.counters, agent
 
     async def save(self, gateway: Gateway) -> None:
-        """Leave the sessions of this process to the next owner. Call this after the last commit."""
+        """Leave the sessions of this process to the next leader.
+
+        Call this after the last commit.
+        """
         agent, sessions = self._agent, gateway.sessions
         assert agent.leadership is not None
         if not sessions:
             return
-        # The next owner gets all other voice states from the workers.
+        # The next leader gets all other voice states from the workers.
         voice = [
             replace(saved_voice, states=states)
             for saved_voice in collect_voice_states(gateway.runtime)
@@ -52,7 +55,7 @@ class ClusterSessionStore:
             logger.info("saved sessions=%d", len(sessions))
 
     async def restore(self, gateway: Gateway) -> None:
-        """Restore the sessions of the owner just before this one. Call this before any change."""
+        """Restore the immediately preceding leader's sessions. Call this before any change."""
         agent = self._agent
         assert agent.leadership is not None
         try:

@@ -1,6 +1,6 @@
-"""Keeps the search index of a node current while another node is the owner.
+"""Keeps the search index of a node current while another node is the leader.
 
-The index answers searches for the owner. After a takeover, only the last messages are missing in
+The index answers searches for the leader. After a failover, only the last messages are missing in
 it, so search works at once.
 """
 
@@ -56,7 +56,7 @@ class Standby:
         self._woken = asyncio.Event()
 
     async def run(self) -> None:
-        """Index the messages until cancelled. The index is closed then."""
+        """Index the messages until canceled. The index is closed then."""
         while True:
             await asyncio.sleep(search.BATCH_DELAY_S)
             try:
@@ -70,11 +70,11 @@ class Standby:
                 await asyncio.sleep(FAILED_S)
 
     async def answer(self, data: bytes) -> bytes:
-        """Return the packed result of a packed job, or nothing if the owner must do it."""
+        """Return the packed result of a packed job, or nothing if the leader must do it."""
         runtime, job = self._runtime, job_of(data)
         if runtime is None or not isinstance(job, Find | ClearSearch):
             return b""
-        # A takeover cancels this task before it closes the index.
+        # A failover cancels this task before it closes the index.
         task = runtime.tasks.start(self._do(runtime, job), name="job")
         await asyncio.wait((task,))
         return b"" if task.cancelled() or task.exception() is not None else task.result()
@@ -89,7 +89,7 @@ class Standby:
         return b""
 
     async def _is_current(self, indexing: SearchState, job: Find) -> bool:
-        """Return whether the index has all rows of the owner's index. Wait at most `CURRENT_S`."""
+        """Return whether the index has all rows of the leader's index. Wait at most `CURRENT_S`."""
         latest = time.monotonic() + CURRENT_S
         self._log.confirm(job.confirmed)
         while indexing.ready and not indexing.reindexing:
@@ -119,7 +119,7 @@ class Standby:
             try:
                 runtime = await asyncio.shield(opening)
             finally:
-                await asyncio.wait([opening])  # A takeover must not find the index half open.
+                await asyncio.wait([opening])  # A failover must not find the index half open.
             self._runtime = runtime
             runtime.tasks.start(
                 run_compaction_schedule(config, lambda: self._compact(runtime)), name="compaction"
@@ -145,7 +145,7 @@ class Standby:
                 await _catch_up(runtime, self._log)
                 if time.monotonic() > tidy_at:
                     await search.prune_deleted_channels(runtime)
-                    # A former owner can have left the parts of a data export here.
+                    # A previous leader can have left the parts of a data export here.
                     exports = self._config.server.data / EXPORTS_DIR
                     await asyncio.to_thread(shutil.rmtree, exports, ignore_errors=True)
                     tidy_at = time.monotonic() + search.PRUNE_INTERVAL_S
@@ -156,7 +156,7 @@ class Standby:
 
 async def _catch_up(runtime: Runtime, log: "ConfirmedLog") -> None:
     assert runtime.search.index is not None
-    # The index of a former owner has the last row too. This must not look like a gap.
+    # The index of a previous leader has the last row too. This must not look like a gap.
     if not log.is_unconfirmed((await runtime.search.index.progress()).cursor):
         await search.catch_up(runtime)
 

@@ -1,4 +1,4 @@
-"""Tells `hearth cluster` how a node sees its cluster."""
+"""Reports a node's view of the cluster to `hearth cluster`."""
 
 import asyncio
 import time
@@ -17,7 +17,7 @@ from hearth.server.cluster.health import HealthMonitor
 from hearth.store.sql.postgres_slots import PostgresSlotStore
 
 LOAD_SERVICE, LOAD_TIMEOUT_S = "work", 2.0
-"""The service at which a node tells its `NodeLoad`, and the time for the answer."""
+"""The service that reports a node's `NodeLoad`, and its timeout."""
 
 
 async def collect_status(
@@ -80,7 +80,7 @@ async def _fetch_load(services: NodeServices, address: NodeAddress) -> NodeLoad 
 
 
 class StatusProtocol(asyncio.Protocol):
-    """A connection of `hearth cluster`, which gets the status as JSON."""
+    """Sends the status to `hearth cluster` as JSON."""
 
     def __init__(self, get_status: Callable[[], Coroutine[Any, Any, ClusterStatus]]) -> None:
         self._get_status = get_status
@@ -97,7 +97,7 @@ class StatusProtocol(asyncio.Protocol):
 
 
 def _format_address(address: NodeAddress) -> str:
-    """Return an address as it stands in the settings."""
+    """Format an address as it appears in the settings."""
     host = f"[{address.host}]" if ":" in address.host else address.host
     return f"{host}:{address.port}"
 
@@ -106,4 +106,4 @@ async def measure_clock_skew(store: PostgresSlotStore) -> float:
     """Return how far this machine's clock is ahead of the database's, in seconds."""
     started_at = time.time()
     database_time = await store.wall()
-    return (started_at + time.time()) / 2 - database_time  # The answer itself takes time.
+    return (started_at + time.time()) / 2 - database_time  # Account for the round trip.

@@ -1,4 +1,4 @@
-"""Checks the storage servers of a node that starts. A takeover would be too late for that."""
+"""Checks a node's storage servers at startup, rather than during a failover."""
 
 import asyncio
 from collections.abc import Awaitable, Callable
@@ -29,9 +29,9 @@ _SAME = "in section [storage] as on the other nodes."
 
 
 async def check_storage(config: Config, identity: ServerIdentity | None) -> None:
-    """Raise `StorageOpenError` with the setting to change. `identity` is that of the other nodes.
+    """Raise `StorageOpenError` naming the setting to fix. `identity` is the cluster's.
 
-    If this node has been a member before, servers may be away unless their address has changed.
+    If this node has joined before, servers may be down unless their address has changed.
     """
     is_new = not has_data(config.server.data)
     addresses = KnownAddresses(config.server.data, config.storage)
@@ -60,7 +60,7 @@ def _check_database(config: Config) -> None:
 
     assert config.storage.metadata is not None
     parameters = postgres_connection.parse_postgres_url(config.storage.metadata, "hearth-check")
-    # The node has just reached the database, so an error is no fault of the settings.
+    # The node has just reached the database, so the settings are not to blame.
     with suppress(psycopg.Error), postgres_connection.connect(parameters) as connection:
         for text, remedy in postgres_claim.find_database_problems(connection, parameters):
             raise StorageOpenError(f"{text} {remedy}")
@@ -68,7 +68,7 @@ def _check_database(config: Config) -> None:
 
 async def _check_bucket(config: Config, identity: ServerIdentity | None) -> None:
     files, known = config.storage.files, read_bucket_claim(config.server.data)
-    # `hearth files copy` changes the place on one node first.
+    # `hearth files copy` changes the backend on one node first.
     if identity is not None and files not in (identity.files.place, known and known.place):
         raise StorageOpenError(
             f"The cluster has its files in {identity.files.place}. Set files {_SAME}"

@@ -1,8 +1,8 @@
-"""The certificate for `names` in a cluster: the owner orders it, and every node serves it.
+"""The cluster's certificate for `names`: the leader orders it, and every node serves it.
 
-The authority can reach any node, so the owner hands each challenge to all of them. The certificate
-and its key lie in the database, sealed with the key of the cluster. Each node copies them to its
-disk, where its workers load them.
+The CA may contact any node, so the leader distributes each challenge to all of them. The
+certificate and key are stored in the database, encrypted with the cluster key. Each node copies
+them to disk for its workers.
 """
 
 import asyncio
@@ -33,27 +33,27 @@ from hearth.util.tasks import BackgroundTasks
 logger = logging.getLogger(__name__)
 
 NAME = "certificate"
-"""The name of the service between the nodes, and of the note in the database."""
+"""The name of both the inter-node service and the database note."""
 
 SHARED_FILES = ISSUED_CERT_FILE, ACCOUNT_KEY_FILE, FAILURE_FILE
-"""The files that all nodes share. With the last one, a new owner keeps the pause of the former."""
+"""The files that all nodes share. The last one preserves the backoff across leader changes."""
 
 POLL_INTERVAL_S = 60.0
-"""Interval at which a node looks for new files, in case it has missed the owner's call."""
+"""How often a node polls for new files, in case it missed the leader's notification."""
 
 WORKER_START_TIMEOUT_S, RESPONSE_TIMEOUT_S = 10.0, 15.0
-"""Time for the workers of a starting node to open their ports, and for a node to answer."""
+"""Timeouts for a starting node's workers to open their ports, and for a node to respond."""
 
 
 class TlsSyncRequest(Struct):
-    """The owner's call to a node: answer this challenge or none, and look for new files or not."""
+    """The leader's request: which challenge to serve, if any, and whether to fetch files."""
 
     challenge: AcmeChallenge | None = None
     fetch: bool = False
 
 
 class NodeTls:
-    """The part of one node. It runs in the member, which also has the ports for plain HTTP."""
+    """One node's certificate handling. Runs in the agent, which has the plain HTTP ports."""
 
     def __init__(self, config: Config, agent: ClusterMembership) -> None:
         self._config, self._agent, self._data = config, agent, config.server.data
@@ -77,7 +77,7 @@ class NodeTls:
         agent.services.register_handler(NAME, self._handle_request)
 
     async def open(self) -> None:
-        """Get the files of the cluster, and open the ports. The member has joined."""
+        """Fetch the cluster's files and open the ports. Call this after joining."""
         self._challenges.withdraw()
         await self._try_fetch()
         self._tasks.start(self._poll(), name="certificate")
@@ -85,7 +85,7 @@ class NodeTls:
             await self.ports.open(address)
 
     async def on_elected(self) -> None:
-        """Get the last files of the former owner. Raises `StorageOpenError`."""
+        """Get the last files of the previous leader. Raises `StorageOpenError`."""
         try:
             await self._fetch()
         except (DatabaseUnavailableError, OSError) as error:
@@ -96,11 +96,11 @@ class NodeTls:
         await self.ports.close()
         await self._tasks.close()
 
-    # The owner
+    # Leader only
 
     @asynccontextmanager
     async def published(self, challenge: AcmeChallenge) -> AsyncGenerator[None]:
-        """Let all nodes answer a challenge during the block. Raises OSError."""
+        """Serve a challenge on all nodes within the context. Raises OSError."""
         try:
             await asyncio.gather(
                 self._publish(challenge), self._broadcast(TlsSyncRequest(challenge))
@@ -111,7 +111,7 @@ class NodeTls:
         await self._broadcast(TlsSyncRequest())
 
     async def share(self) -> None:
-        """Give the files of this node to the others, if they have changed."""
+        """Share this node's files with the others if they have changed."""
         try:
             paths = {name: self._data / name for name in SHARED_FILES}
             files = {name: path.read_bytes() for name, path in paths.items() if path.exists()}
@@ -126,7 +126,7 @@ class NodeTls:
             await self._broadcast(TlsSyncRequest(fetch=True))
 
     async def _broadcast(self, request: TlsSyncRequest) -> None:
-        """Wait until all other nodes have done their part, or do not answer."""
+        """Wait until every other node has responded or timed out."""
 
         async def send(address: NodeAddress) -> None:
             try:
@@ -155,7 +155,7 @@ class NodeTls:
         with suppress(TimeoutError):
             await asyncio.wait_for(self._agent.wait_until_serving(), WORKER_START_TIMEOUT_S)
         self._challenges.publish(challenge)
-        # The owner can end before it withdraws the challenge.
+        # The leader may exit before it withdraws the challenge.
         if self._expiry is not None:
             self._expiry.cancel()
         self._expiry = asyncio.get_running_loop().call_later(
@@ -168,7 +168,7 @@ class NodeTls:
             await self._try_fetch()
 
     async def _try_fetch(self) -> None:
-        """Copy the files, unless this node is the owner: its own ones are the newest."""
+        """Download the files, unless this node is the leader and already has the newest."""
         try:
             if self._agent.leadership is None:
                 await self._fetch()
@@ -178,7 +178,7 @@ class NodeTls:
     async def _fetch(self) -> None:
         async with self._fetch_lock:
             sealed = await self._agent.read_note(NAME)
-            # Without a note, or after a change of the key, the owner shares its own files.
+            # Without a note, or after a change of the key, the leader shares its own files.
             if sealed and (plaintext := self._agent.key.unseal(sealed)) is not None:
                 self._shared = msgspec.msgpack.decode(plaintext, type=dict[str, bytes])
                 await asyncio.to_thread(self._store, self._shared)

@@ -1,6 +1,6 @@
-"""The set-up of voice in a cluster (decision 0065).
+"""Sets up voice in a cluster.
 
-The owner places rooms, every worker forwards sockets, and one worker of each node carries rooms.
+The leader assigns rooms, every worker proxies sockets, and one worker per node hosts rooms.
 """
 
 import asyncio
@@ -33,13 +33,13 @@ from hearth.store.lock import AlreadyRunningError, lock_directory
 logger = logging.getLogger(__name__)
 
 DRAIN_TIMEOUT_S = 5.0
-"""Time for rooms and sockets to move when a worker ends."""
+"""How long rooms and sockets get to move when a worker exits."""
 
 RECONNECT_GRACE_S = 1.0
-"""Time for clients to use their new tokens before this node ends, which may be the owner."""
+"""How long clients get to use their new tokens before this node, possibly the leader, exits."""
 
 BIND_RETRY_DELAY_S = 10.0
-"""Pause after the UDP port could not be opened."""
+"""Retry delay if the UDP port cannot be bound."""
 
 
 class NodeVoice:
@@ -56,7 +56,7 @@ class NodeVoice:
         self._heartbeat: VoiceNodeHeartbeat | None = None
         self._stack = AsyncExitStack()
         self._stale = False
-        """Whether the voice states of this worker are too old for a new owner."""
+        """Whether the voice states of this worker are too old for a new leader."""
         services.rest.voice = self._proxy.connect
         services.failover_hooks.append(self._resubmit_states)
         leader.isolation_hooks.append(self._on_isolated)
@@ -73,7 +73,7 @@ class NodeVoice:
     # Rooms
 
     def host_rooms(self, addresses: Sequence[SocketAddress]) -> None:
-        """Carry the rooms of this node. `addresses` are the TCP addresses that it listens on."""
+        """Host this node's rooms. `addresses` are the TCP addresses that it listens on."""
         services, config = self._services, self._config
         voice_gateway = create_voice_gateway(
             config, services.gateway, services.http, addresses, self._id, self._leader.wait_synced
@@ -123,10 +123,10 @@ class NodeVoice:
     def _run(self, work: Coroutine[Any, Any, None]) -> None:
         self._stack.push_async_callback(_cancel, self._runtime.tasks.start(work, name="voice"))
 
-    # Changes of the cluster
+    # Cluster changes
 
     async def _resubmit_states(self) -> None:
-        """Give a new owner the voice states of this worker's rooms and sessions."""
+        """Give a new leader the voice states of this worker's rooms and sessions."""
         stale, self._stale = self._stale, False
         if stale or not self._leader.gap().is_new:
             return
@@ -135,9 +135,9 @@ class NodeVoice:
             self._gateway.readmit()
 
     def _reconnect_participants(self) -> None:
-        """Let people in calls resume elsewhere if this node is losing the others.
+        """Make users in calls resume elsewhere if this node is losing contact with its peers.
 
-        Their rooms move before this node counts as cut off, and the new tokens cannot arrive here.
+        Their rooms move before this node counts as partitioned, and the new tokens cannot reach it.
         """
         gateway = self._services.gateway
         if self._leader.discovery.view.in_doubt:
@@ -146,7 +146,7 @@ class NodeVoice:
                     connection.request_reconnect()
 
     def _on_isolated(self) -> None:
-        """Stop serving voice, because this node is cut off."""
+        """Stop serving voice, because this node is partitioned."""
         self._stale = True
         if self._heartbeat is not None:
             self._heartbeat.expire()
@@ -167,7 +167,7 @@ class NodeVoice:
 
 
 async def _warm_up(voice_gateway: VoiceGateway) -> None:
-    """Start the media server with all its libraries, so that a room that moves need not wait."""
+    """Warm up the media server and its libraries, so migrating rooms don't have to wait."""
     while True:
         try:
             await voice_gateway.probe_routes()

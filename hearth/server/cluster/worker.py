@@ -1,4 +1,4 @@
-"""Serves clients in a worker of a cluster, on any node and with any owner."""
+"""A cluster worker, which serves clients on any node and with any leader."""
 
 import asyncio
 import logging
@@ -36,7 +36,7 @@ from hearth.util.tasks import BackgroundTasks
 logger = logging.getLogger(__name__)
 
 _OPTIONAL_OPERATIONS = "set_session_presences", "pass_voice"
-"""Operations without which a worker can serve. An owner must know all others that it calls."""
+"""Optional operations. The leader must support every other operation that a worker calls."""
 
 
 async def serve_node_worker(
@@ -51,10 +51,10 @@ async def serve_node_worker(
     async with AsyncExitStack() as stack:
         leader = await _connect(config, worker, on_waiting)
         stack.push_async_callback(leader.close)
-        # Changes run in the owner, so this process needs only a part of the log's methods.
+        # Writes run in the leader, so this process needs only a subset of the log's methods.
         runtime = await open_worker_runtime(stack, config, leader, cast(MessageLog, leader.log))
         config = get_live_settings(runtime).config
-        # Workers of different nodes have the same numbers, so moves need another one.
+        # Worker numbers repeat across nodes, so session transfers need a unique one.
         services = WorkerServices(config, worker, runtime, leader, secrets.randbits(62))
         gateway = services.gateway
         gateway.on_user_left = leader.report_user_left
@@ -71,7 +71,7 @@ async def serve_node_worker(
         ]
         if leader.join_request.helps:
             shutdown_steps.append(NodeJobs(runtime, leader, services.metrics).close)
-        # Until now, signals end this process at once: it has no clients yet.
+        # Up to here, signals kill the process immediately: it has no clients yet.
         stop = StopSignal(worker, worker_only=True)
         listeners = await create_listeners(
             config, services.http, load_certificate(config, runtime.tasks), worker
@@ -97,7 +97,7 @@ async def serve_node_worker(
 async def _connect(
     config: Config, worker: Worker, on_waiting: Callable[[str], None]
 ) -> ClusterLeaderClient:
-    """Return the line to the owner, as soon as there is one."""
+    """Connect to the leader as soon as there is one."""
     cluster, data, tasks = config.cluster, config.server.data, BackgroundTasks()
     assert cluster.address is not None
     assert cluster.key is not None
@@ -141,7 +141,7 @@ async def _drain(services: WorkerServices, leader: ClusterLeaderClient, voice: N
 
 
 async def _hand_over_sessions(services: WorkerServices, leader: ClusterLeaderClient) -> None:
-    """Give all sessions to other workers, unless there is no owner to ask."""
+    """Give all sessions to other workers, unless there is no leader to ask."""
     services.gateway.closing = True
     outcomes = services.transfers.hand_over_all(leader.hand_over), leader.isolated.wait()
     tasks = [leader.tasks.start(outcome, name="leave") for outcome in outcomes]
@@ -150,7 +150,7 @@ async def _hand_over_sessions(services: WorkerServices, leader: ClusterLeaderCli
 
 
 def _register_metrics(metrics: Metrics, leader: ClusterLeaderClient) -> None:
-    """Show the place of this node in the cluster."""
+    """Register the metrics for this node's role in the cluster."""
     discovery = leader.discovery
     metrics.register("hearth_cluster_epoch", "gauge", "Number of leader elections so far.",
                  lambda: discovery.view.epoch)  # fmt: skip

@@ -1,4 +1,4 @@
-"""Hands TCP connections with media from any worker to the owner, which has the media server."""
+"""Passes TCP media connections from any worker to the leader's media server."""
 
 import asyncio
 import logging
@@ -16,11 +16,11 @@ from hearth.sfu.transport.tcp_handover import MAX_BYTES, TcpHandover
 logger = logging.getLogger(__name__)
 
 MEDIA_SOCKET = "media.sock"
-"""Name of the owner's socket in the data directory."""
+"""Name of the leader's socket in the data directory."""
 
 
 def media_handover(path: Path) -> Callable[[Callable[[], None]], asyncio.Protocol]:
-    """Return a function for `HttpServer.media` that gives connections to the owner at `path`."""
+    """Return a function for `HttpServer.media` that gives connections to the leader at `path`."""
 
     def media(on_close: Callable[[], None]) -> asyncio.Protocol:
         def send_descriptor(descriptor: int, data: bytes) -> bool:
@@ -31,7 +31,7 @@ def media_handover(path: Path) -> Callable[[Callable[[], None]], asyncio.Protoco
                     socket.send_fds(leader, [data], [descriptor])
                 except OSError as error:
                     logger.info("media connection not handed over reason=%s", error)
-            # The owner counts it from now on.
+            # The leader counts it from now on.
             return False
 
         return TcpHandover(lambda name: send_descriptor, on_close)
@@ -40,7 +40,7 @@ def media_handover(path: Path) -> Callable[[Callable[[], None]], asyncio.Protoco
 
 
 async def accept_streams(path: Path, http: HttpServer) -> None:
-    """Carry the connections that other workers hand over, until this task is cancelled."""
+    """Accept the connections that other workers hand over, until canceled."""
     loop = asyncio.get_running_loop()
     with bind_private_socket(path, socket.SOCK_DGRAM) as listener:
         listener.setblocking(False)

@@ -1,4 +1,4 @@
-"""Waits for the processes of a killed server, which outlive their launcher for a moment."""
+"""Waits for the processes of a killed server, which outlive their supervisor for a moment."""
 
 import errno
 import logging
@@ -12,16 +12,16 @@ from hearth.store.lock import AlreadyRunningError, lock_directory
 logger = logging.getLogger(__name__)
 
 EXIT_TIMEOUT_S = 3.0
-"""Time for the processes of a killed server to end. A start that still finds them is refused."""
+"""How long a killed server's processes get to exit. Startup fails if any remain."""
 
 POLL_INTERVAL_S = 0.02
-"""Interval of the looks at the data directory and the addresses."""
+"""Poll interval for the data directory lock and the addresses."""
 
 
 def wait_for_orphans(config: Config) -> None:
-    """Return once the data directory and the addresses are free, or after `EXIT_TIMEOUT_S`.
+    """Wait up to `EXIT_TIMEOUT_S` for the data directory and the addresses to be free.
 
-    A server that has stopped in order has removed its admin socket, and needs no wait.
+    A clean shutdown removes the admin socket, in which case there is nothing to wait for.
     """
     if not os.path.exists(config.server.data / "admin.sock") or not _is_in_use(config):
         return
@@ -32,7 +32,7 @@ def wait_for_orphans(config: Config) -> None:
 
 
 def _is_in_use(config: Config) -> bool:
-    """Return whether another process has the lock or an address. The start reports other errors."""
+    """Return whether the lock or an address is in use. Startup reports other errors."""
     inherits = os.environ.get("LISTEN_PID") == str(os.getpid())
     addresses = [each for each in config.http.listen if each != INHERITED]
     if inherits and INHERITED not in config.http.listen:

@@ -1,7 +1,7 @@
-"""Replaces the launcher of several workers by a new version of the program.
+"""Re-executes the supervisor as a new version of the program.
 
-The process stays, so its workers and sockets stay too. The new launcher then replaces the workers
-one by one.
+The process survives, along with its workers and sockets. The new supervisor then replaces the
+workers one by one.
 """
 
 import logging
@@ -22,17 +22,17 @@ from hearth.server.upgrades.installation import get_executable
 logger = logging.getLogger(__name__)
 
 _HANDOVER_ENV, DRY_RUN_ENV = "_HEARTH_LEGACY", "_HEARTH_TRIAL"
-"""Environment variables for the new program. It tries a start first, to find errors."""
+"""Environment variables for the new program, which does a dry run first."""
 
 DRY_RUN_TIMEOUT_S = 60.0
-"""Time for the new program to find errors."""
+"""Timeout for the dry run."""
 
 POLL_INTERVAL_S = 0.2
-"""Interval at which the launcher looks whether it must stop meanwhile."""
+"""How often the supervisor checks for a stop request during the dry run."""
 
 
 class WorkerProcess(Struct, frozen=True, rename={"slot": "place", "started_at": "began"}):
-    """A worker: its place, its number, and when it started, in monotonic seconds."""
+    """A worker's slot, number and monotonic start time."""
 
     slot: int
     number: int
@@ -40,7 +40,7 @@ class WorkerProcess(Struct, frozen=True, rename={"slot": "place", "started_at": 
 
 
 class SupervisorHandover(Struct):
-    """The workers and sockets that a launcher leaves to its successor. Sockets are descriptors."""
+    """The workers and socket descriptors that a supervisor passes to its successor."""
 
     addresses: list[str]
     sockets: list[list[int]]
@@ -48,17 +48,17 @@ class SupervisorHandover(Struct):
     passed: list[int]
     """The sockets that Hearth itself has inherited."""
     running: dict[int, WorkerProcess]
-    """The workers by process, with the places that all earlier versions understand."""
+    """Workers by PID, with the slot numbering that older versions expect."""
     places: dict[int, int] = {}
-    """The real place of each process. Earlier versions do not tell."""
+    """The actual slot of each process. Older versions omit it."""
 
 
 class TopologyChangedError(Exception):
-    """The settings want other addresses or another number of workers than the old launcher has."""
+    """The configured addresses or worker count differ from the old supervisor's."""
 
 
 def read_handover(addresses: Sequence[str], count: int) -> SupervisorHandover | None:
-    """Return what the old launcher left, or None if there is none. Raises Changed."""
+    """Return the old supervisor's state, if any. Raises if the settings no longer match."""
     text = os.environ.pop(_HANDOVER_ENV, None)
     if text is None:
         return None
@@ -69,12 +69,12 @@ def read_handover(addresses: Sequence[str], count: int) -> SupervisorHandover | 
 
 
 def is_successor() -> bool:
-    """Return whether this program replaces an old launcher."""
+    """Return whether this program replaces an old supervisor."""
     return _HANDOVER_ENV in os.environ
 
 
 def is_dry_run() -> bool:
-    """Return whether this program should only look for errors, and then exit."""
+    """Return whether this is a dry run that only checks for errors."""
     return DRY_RUN_ENV in os.environ
 
 
@@ -91,10 +91,10 @@ def adopt_sockets(
 
 
 def adopt_workers(handover: SupervisorHandover, *, node: bool) -> dict[int, WorkerProcess]:
-    """Return the workers by process.
+    """Return the workers by PID.
 
-    Outside of clusters, the owner of earlier versions had the first sockets. So the places of the
-    other workers were lower by one.
+    Outside of clusters, older versions gave the first sockets to the leader, so the other workers'
+    slots were one lower.
     """
     return {
         pid: replace(each, slot=handover.places.get(pid, each.slot + (each.slot > 0 and not node)))
@@ -110,7 +110,7 @@ def build_handover(
     *,
     node: bool,
 ) -> SupervisorHandover:
-    """Return what a launcher leaves to its successor, which can also have an earlier version."""
+    """Build the state for the next supervisor, which may be an older version."""
     return SupervisorHandover(
         [*addresses],
         [[each.fileno() for each in row] for row in sockets],
@@ -124,9 +124,9 @@ def build_handover(
 
 
 def exec_successor(handover: SupervisorHandover, must_stop: Callable[[], bool]) -> None:
-    """Continue as the program that is now installed, with its settings.
+    """Exec the currently installed program with its settings.
 
-    Return only if that program cannot start, or if the server must stop.
+    Returns only if that program cannot start, or if the server must stop.
     """
     command = own_command()
     environment = {**os.environ, _HANDOVER_ENV: msgspec.json.encode(handover).decode()}
@@ -144,8 +144,8 @@ def exec_successor(handover: SupervisorHandover, must_stop: Callable[[], bool]) 
 
 
 def own_command(program: Path | None = None) -> list[str]:
-    """Return the command that starts `program` or the installed one with this one's arguments."""
-    program = program or get_executable()  # Each version of it has a Python of its own.
+    """Return the command line for `program` or the installed one, with our arguments."""
+    program = program or get_executable()  # Each version bundles its own Python.
     return [str(program), *sys.argv[1:]] if program else [sys.executable, *sys.orig_argv[1:]]
 
 
@@ -162,7 +162,7 @@ def dry_run_error(
 def _dry_run(
     command: Sequence[str], environment: Mapping[str, str], must_stop: Callable[[], bool]
 ) -> str | None:
-    """Start the program, and let it look for errors. Return its error, or None."""
+    """Dry-run the program. Return its error, or None."""
     deadline = time.monotonic() + DRY_RUN_TIMEOUT_S
     with subprocess.Popen(  # noqa: S603
         command,

@@ -1,4 +1,4 @@
-"""Serves clients in a worker that owns nothing: it reads the stores, and asks the owner."""
+"""A follower worker: serves clients, reads the stores and sends writes to the leader."""
 
 import asyncio
 import logging
@@ -56,11 +56,11 @@ from hearth.util.tasks import BackgroundTasks
 logger = logging.getLogger(__name__)
 
 VOICE_GRACE_S = 5.0
-"""Time for a new owner to learn the voice states that go on, and for callers to join again."""
+"""How long a new leader gets to learn of live voice states, and users get to rejoin."""
 
 
 async def serve_worker(config: Config, worker: Worker) -> None:
-    """Serve clients until SIGTERM, or until the launcher ends."""
+    """Serve clients until SIGTERM, or until the supervisor exits."""
     raise_open_file_limit()
     data, number = config.server.data, worker.number
     async with AsyncExitStack() as stack:
@@ -73,18 +73,18 @@ async def serve_worker(config: Config, worker: Worker) -> None:
         stack.push_async_callback(log.close)
         runtime = await open_worker_runtime(stack, config, leader, log)
         config = get_live_settings(runtime).config
-        # An idle worker would keep the file from before a compaction on the disk.
+        # Otherwise an idle worker would keep the pre-compaction file on disk.
         runtime.tasks.start(run_periodically(1.0, log.refresh), name="log-refresh")
         services = WorkerServices(config, worker, runtime, leader, number)
         gateway = services.gateway
 
         async def resume_calls() -> None:
-            # An owner that ends in order saves the voice states, and they may have changed since.
+            # A leader that exits cleanly saves the voice states, and they may have changed since.
             if leader.has_crashed and leader.gap().complete:
                 await resubmit_voice_states(gateway)
 
         services.failover_hooks.append(resume_calls)
-        # Until now, signals end this process at once: it has no clients yet.
+        # Up to here, signals kill the process immediately: it has no clients yet.
         stop = StopSignal(worker)
         listeners = await create_listeners(
             config, services.http, load_certificate(config, runtime.tasks), worker
@@ -105,7 +105,7 @@ async def serve_worker(config: Config, worker: Worker) -> None:
 
 
 class WorkerServices:
-    """The gateway and the HTTP API of a worker. Sessions move to it by its `number`."""
+    """A worker's gateway and HTTP API. `number` identifies it in session transfers."""
 
     def __init__(
         self, config: Config, worker: Worker, runtime: Runtime, leader: LeaderClient, number: int
@@ -117,10 +117,10 @@ class WorkerServices:
         self.transfers = leader.transfers = SessionTransfers(gateway, number, leader)
         BotCallRecovery(gateway, leader.find_session)
         self.failover_hooks: list[Callable[[], Awaitable[None]]] = []
-        """Awaited when this worker has an owner again, before it compares its copies."""
+        """Awaited after reconnecting to a leader, before replicas are resynced."""
         leader.metrics, leader.revoke = metrics.render, runtime.tokens.apply_commit
         runtime.activity.hooks.append(leader.report_lost_client)
-        # The owner counts all calls.
+        # The leader enforces all rate limits.
         server_hooks = ServerHooks(
             lambda caller: None, leader.unready_reason, leader.collect_metrics
         )
@@ -151,7 +151,7 @@ class WorkerServices:
 def _apply_leader_info(
     leader: LeaderClient, runtime: Runtime, gateway: Gateway, rest: HttpApp, config: Config
 ) -> None:
-    """Use what the owner told at its start."""
+    """Apply the leader's startup info."""
     info = leader.info
     runtime.settings.origin, gateway.has_voice = info.origin, info.has_voice
 
@@ -161,7 +161,7 @@ def _apply_leader_info(
         path = config.server.data / VOICE_SOCKET
         return LeaderVoiceRelay(transport, path, encode_preamble(client), on_close)
 
-    if config.cluster.address is None:  # In a cluster, rooms are not in the owner.
+    if config.cluster.address is None:  # In a cluster, rooms are not in the leader.
         rest.voice = relay if info.has_voice else None
     rest.same_address = config.voice.same_address
     rest.voice_ip = next((ip for ip in config.voice.addresses if "." in ip), "")
@@ -170,7 +170,7 @@ def _apply_leader_info(
 async def open_worker_runtime(
     stack: AsyncExitStack, config: Config, leader: LeaderClient, log: MessageLog
 ) -> Runtime:
-    """Return the runtime of a worker whose owner has opened the stores. `stack` closes them."""
+    """Return the runtime of a worker whose leader has opened the stores. `stack` closes them."""
     data, clock, number = config.server.data, SystemClock(), leader.number
     metadata = await connect_with_retry(
         lambda: open_metadata_readonly(data, config.storage.metadata)
@@ -210,7 +210,7 @@ async def open_worker_runtime(
 
 
 class _RemoteReadStates(ReadStateBuffer):
-    """The read marks and mentions that the owner may not have written yet."""
+    """The read states and mentions that the leader may not have written yet."""
 
     def __init__(self, runtime: Runtime, leader: LeaderClient) -> None:
         super().__init__(runtime.metadata, runtime.tasks)
@@ -219,7 +219,7 @@ class _RemoteReadStates(ReadStateBuffer):
         self._acked_at: dict[int, float] = {}
         """When each user last read something, in monotonic seconds."""
         self._mentions = self._counted = 0
-        """The number of messages with mentions, and of those that the owner has counted."""
+        """The number of messages with mentions, and of those that the leader has counted."""
         runtime.bus.subscribe(self._apply_commit)
 
     def _apply_commit(self, commit: Commit) -> None:
@@ -228,7 +228,7 @@ class _RemoteReadStates(ReadStateBuffer):
                 self._acked_at.pop(event.user, None)
                 self._acked_at[event.user] = self._now()
             elif type(event) is MessageCreate:
-                # Each message in a private channel counts as a mention.
+                # Each message in a DM counts as a mention.
                 self._mentions += (
                     event.has_mentions or event.message.channel_id == commit.aggregate_id
                 )
@@ -238,11 +238,11 @@ class _RemoteReadStates(ReadStateBuffer):
             del self._acked_at[next(iter(self._acked_at))]
 
     def has_unwritten(self, user_id: int) -> bool:
-        """Return whether SQL may lack a mark or a mention of this user."""
+        """Return whether this user may have unflushed read states or mentions."""
         return user_id in self._acked_at or self._counted < self._mentions
 
     async def flush(self) -> None:
-        """Let the owner write all marks and mentions."""
+        """Ask the leader to flush all read states and mentions."""
         mentions = self._mentions
         await self._leader.flush()
         self._counted = mentions

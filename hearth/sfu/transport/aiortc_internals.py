@@ -27,21 +27,20 @@ from pylibsrtp._binding import ffi as _ffi
 from pylibsrtp._binding import lib as _lib
 
 ffi: Any = _ffi
-"""cffi of pylibsrtp. It allocates the memory that libsrtp works in."""
+"""pylibsrtp's cffi handle, used to allocate libsrtp's buffers."""
 
 srtp_protect: Callable[[Any, Any, Any], int] = _lib.srtp_protect
 srtp_unprotect: Callable[[Any, Any, Any], int] = _lib.srtp_unprotect
 srtp_protect_rtcp: Callable[[Any, Any, Any], int] = _lib.srtp_protect_rtcp
 srtp_unprotect_rtcp: Callable[[Any, Any, Any], int] = _lib.srtp_unprotect_rtcp
-"""Functions of (session, packet, length pointer). They change the packet in place and return 0, or
-an error code."""
+"""These take (session, packet, length pointer), work in place and return 0 on success."""
 
 REPLAY_WINDOW = 1024
 """How far behind the newest packet a late one may be (RFC 3711, section 3.3.2)."""
 
 
 class SrtpProfile(NamedTuple):
-    """A way to encrypt packets."""
+    """An SRTP protection profile."""
 
     name: bytes
     libsrtp: int
@@ -54,7 +53,7 @@ PROFILES = tuple(
     SrtpProfile(
         each.openssl_profile, each.libsrtp_profile, each.key_length, each.salt_length, tag_bytes
     )
-    # The server's order decides, so the cheapest comes first.
+    # The server's preference wins, so the cheapest comes first.
     for each, tag_bytes in (
         (SRTP_AEAD_AES_128_GCM, 16),
         (SRTP_AEAD_AES_256_GCM, 16),
@@ -107,17 +106,16 @@ class SrtpSession:
         policy.window_size = REPLAY_WINDOW
         self.session = Session(policy)
         self.context: Any = self.session._srtp[0]
-        """The first argument of the four functions above. It is valid as long as this object
-        exists."""
+        """The session handle for the functions above. Valid for this object's lifetime."""
         self.tag_bytes = profile.tag_bytes
 
     def remove_stream(self, ssrc: int) -> None:
-        """Free the memory of an SSRC. Unknown ones do no harm."""
+        """Free an SSRC's state. Unknown SSRCs are ignored."""
         _lib.srtp_remove_stream(self.context, struct.unpack("=I", struct.pack("!I", ssrc))[0])
 
 
 class ConnectivityCheck(NamedTuple):
-    """A connectivity check (RFC 8445, section 7.2.2) whose password is not checked yet."""
+    """A connectivity check (RFC 8445, section 7.2.2) that is not yet authenticated."""
 
     local: str
     remote: str
@@ -142,13 +140,13 @@ def parse_check(data: bytes) -> ConnectivityCheck | None:
 
 
 def build_binding_request() -> tuple[bytes, bytes]:
-    """Return the ID and the bytes of a request for the address that a STUN server sees."""
+    """Return the transaction ID and bytes of a STUN binding request."""
     message = stun.Message(stun.Method.BINDING, stun.Class.REQUEST)
     return message.transaction_id, bytes(message)
 
 
 def parse_binding_response(data: bytes) -> tuple[bytes, str, int] | None:
-    """Return the ID of the answered request with the address, or None if it is no answer."""
+    """Return a binding response's transaction ID and mapped address, or None."""
     try:
         message = stun.parse_message(data)
         host, port = message.attributes["XOR-MAPPED-ADDRESS"]
@@ -165,7 +163,7 @@ def is_authentic(check: ConnectivityCheck, password: str) -> bool:
 
 
 def build_check_response(check: ConnectivityCheck, password: str, host: str, port: int) -> bytes:
-    """Return the answer to a proven check that came from `host` and `port`."""
+    """Build the response to an authenticated check from `host` and `port`."""
     response = stun.Message(
         message_method=stun.Method.BINDING,
         message_class=stun.Class.RESPONSE,

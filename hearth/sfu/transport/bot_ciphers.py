@@ -1,4 +1,4 @@
-"""The encryption of Opus packets between the server and bots."""
+"""Encrypts Opus packets between the server and bots."""
 
 from typing import Literal
 
@@ -36,7 +36,7 @@ MIN_FRAME_SAMPLES = 120
 
 
 class ReplayWindow:
-    """The nonces that were received. It accepts none twice, and no very old ones."""
+    """A replay window that rejects repeated and very old nonces."""
 
     __slots__ = ("newest", "seen")
 
@@ -63,11 +63,11 @@ class ReplayWindow:
 class AeadCipher:
     """Decrypts what a bot sends and encrypts what it receives, with one key.
 
-    A datagram is a readable header, the encrypted data with its tag, and the last four bytes of
-    the nonce. The other bytes of the nonce are zero.
+    A datagram is a readable header, the encrypted data with its tag, and the last four bytes of the
+    nonce. The other bytes of the nonce are zero.
 
     One key serves both directions. Clients count nonces from 0, and the server from `FIRST_NONCE`.
-    A client that uses a nonce of the server must connect again with a new key.
+    A client that uses a nonce of the server must reconnect with a new key.
     """
 
     def __init__(self, mode: EncryptionMode, key: bytes) -> None:
@@ -87,7 +87,7 @@ class AeadCipher:
         return self._next > LAST_NONCE
 
     def is_well_formed(self, data: bytes) -> bool:
-        """Return whether a datagram has the form of an Opus packet."""
+        """Return whether a datagram looks like an Opus packet."""
         min_bytes = TAG_BYTES + NONCE_BYTES
         return (
             len(data) >= min_bytes
@@ -146,10 +146,10 @@ class AeadCipher:
 
 
 class XSalsa20Cipher:
-    """Does the work of `AeadCipher` in the older mode `xsalsa20_poly1305`.
+    """The equivalent of `AeadCipher` for the legacy mode `xsalsa20_poly1305`.
 
-    A datagram is a readable header of twelve bytes, then the tag and the encrypted rest. The header
-    is the nonce. Each sender has its own SSRC there, so the two directions share no nonce.
+    A datagram is a 12-byte plaintext header, the tag and the ciphertext. The header is the nonce.
+    It includes the sender's SSRC, so the two directions never share a nonce.
     """
 
     is_exhausted = False
@@ -158,10 +158,10 @@ class XSalsa20Cipher:
         self._key = key
         self._window = ReplayWindow()
         self._newest: int | None = None
-        """The bot's highest timestamp. It counts on where the 32 bits of RTP start again."""
+        """The bot's highest timestamp, extended across 32-bit wraparound."""
 
     def is_well_formed(self, data: bytes) -> bool:
-        """Return whether a datagram has the form of an Opus packet."""
+        """Return whether a datagram looks like an Opus packet."""
         return len(data) >= HEADER_BYTES + TAG_BYTES and _is_opus(data)
 
     def reuses_server_nonce(self, data: bytes) -> bool:

@@ -24,17 +24,17 @@ PACKETS_PER_S, BYTES_PER_S = 100, 64_000
 """Limits for a microphone: twice the packets of Opus at 20 ms, and its highest bitrate."""
 
 VERIFICATION_TTL_S = 30.0
-"""A bot with an unproven address must have sent a valid packet within this time."""
+"""A bot with an unverified address must send a valid packet within this time."""
 
 RETRANSMIT_DELAY_S = 0.25
-"""The answer to a discovery is sent once more after this time, unless opcode 1 arrived."""
+"""The discovery response is resent once after this delay, unless opcode 1 has arrived."""
 
 _PING, _PONG = b"\x13\x37\xca\xfe", b"\x13\x37\xf0\x0d"
 _REQUEST = b"\x00\x01\x00\x46"
 
 
 class UdpBotTransport:
-    """The way to one bot. It implements `BotTransport`."""
+    """One bot's UDP connection. Implements `BotTransport`."""
 
     def __init__(self, udp: UdpSocket, peer: "Peer", ip: str, now: Callable[[], float]) -> None:
         self._udp = udp
@@ -52,7 +52,7 @@ class UdpBotTransport:
     # Receiving
 
     def handle_discovery(self, data: memoryview, address: SocketAddress) -> None:
-        """Answer a request for IP discovery, and use the address that it came from."""
+        """Respond to an IP discovery request, and adopt its source address."""
         host = host_of(address)
         # If the gateway connection used the other IP version, a valid packet must prove the
         # address.
@@ -154,10 +154,10 @@ class UdpBotTransport:
         self._udp.send(cipher.seal(header, payload), address)
 
     def forget(self, source: TrackPublisher) -> None:
-        """Nothing is kept for other peers."""
+        """Do nothing: there is no per-peer state."""
 
     def tick(self, now: float) -> None:
-        """Repeat an answer that may be lost."""
+        """Resend a response that may have been lost."""
         if (
             self._retransmit is not None
             and now >= self._retransmit[0]
@@ -216,6 +216,6 @@ def host_of(address: SocketAddress) -> str:
 
 
 def discovery_response(request: bytes, address: SocketAddress) -> bytes:
-    """Return the answer to a discovery request: type 2, length 70, SSRC, address and port."""
+    """Return the response to a discovery request: type 2, length 70, SSRC, address and port."""
     ip = host_of(address).encode()[:63]
     return b"\x00\x02\x00\x46" + request[4:8] + ip.ljust(64, b"\0") + int(address[1]).to_bytes(2)

@@ -1,4 +1,4 @@
-"""The server's side of DTLS 1.2 without I/O: datagrams in, datagrams and keys out (RFC 5764)."""
+"""A sans-I/O DTLS 1.2 server: datagrams in, datagrams and keys out (RFC 5764)."""
 
 from typing import NamedTuple
 
@@ -22,7 +22,7 @@ _EXPORTER = b"EXTRACTOR-dtls_srtp"
 
 
 class SrtpKeys(NamedTuple):
-    """The encryption that both sides agreed on."""
+    """The negotiated SRTP profile and keys."""
 
     profile: SrtpProfile
     receive: bytes
@@ -45,7 +45,7 @@ class DtlsSession:
         """Whether the browser closed the connection."""
 
     def receive(self, data: bytes, now: float) -> list[bytes]:
-        """Handle a datagram of the browser, and return the answers."""
+        """Handle a datagram from the browser, and return the datagrams to send."""
         if self.failed or self.ended:
             return []
         if self._started_at is None:
@@ -54,8 +54,7 @@ class DtlsSession:
         return self._advance(now)
 
     def tick(self, now: float) -> list[bytes]:
-        """Return what must be sent again. Call it every few tens of milliseconds until `keys` is
-        set."""
+        """Return due retransmissions. Poll every few tens of ms until `keys` is set."""
         if self.keys is not None or self.failed or self._started_at is None:
             return []
         if now - self._started_at > HANDSHAKE_TIMEOUT_S:

@@ -1,4 +1,4 @@
-"""ICE-lite (RFC 8445, section 2.5): which browser is behind which address. Pure."""
+"""Sans-I/O ICE-lite (RFC 8445, section 2.5): maps addresses to browsers."""
 
 from __future__ import annotations
 
@@ -13,14 +13,14 @@ from hearth.sfu.transport.aiortc_internals import build_check_response, is_authe
 from hearth.sfu.transport.udp import SocketAddress
 
 MAX_ADDRESSES_PER_AGENT = 8
-"""Maximum proven addresses of one browser: its networks, and earlier ones."""
+"""Maximum verified addresses per browser, covering current and earlier networks."""
 
 CHECKS_PER_S = 50.0
 CHECK_BURST = 200.0
-"""Rate limits for connectivity checks, per host and per proven address.
+"""Rate limits for connectivity checks, per host and per verified address.
 
-A household of 40 people who start at once fits. A flood from one host, or with a forged address,
-does not stop people who are connected already.
+They allow 40 users behind one NAT to join simultaneously. A flood from one host or a spoofed
+address doesn't affect connected users.
 """
 
 MAX_TRACKED_HOSTS = 4096
@@ -30,7 +30,7 @@ class IceListener(Protocol):
     """The browser connection that an agent belongs to (`hearth.sfu.transport.webrtc`)."""
 
     def on_check(self, agent: IceAgent) -> None:
-        """Use the agent's current address: it has changed or was proven again."""
+        """Switch to the agent's current address, which has changed or was reverified."""
         ...
 
     def receive_handshake(self, data: bytes, address: SocketAddress, now: float) -> None:
@@ -52,8 +52,7 @@ class IceAgent:
         self.remote = remote
         """The browser's username, which its checks must name."""
         self.address: SocketAddress | None = None
-        """The address to send to: the nominated one, or before a nomination the newest proven one.
-        """
+        """The destination: the nominated address, or until then the latest verified one."""
         self.nominated = False
         self.verified: OrderedDict[SocketAddress, None] = OrderedDict()
         self.checked_at = 0.0
@@ -95,11 +94,11 @@ class IceLite:
         return agent
 
     def probe_credentials(self, now: float) -> tuple[str, str]:
-        """Return a username and password for a test of the connection.
+        """Return a username and password for a connection test.
 
-        Checks with this name are answered for `PROBE_CREDENTIAL_TTL_S` seconds, and do nothing
-        else. Nothing is stored: the name contains its expiry, and only this server can compute the
-        password.
+        Checks that use them get a response for `PROBE_CREDENTIAL_TTL_S` seconds, with no other
+        effect. This is stateless: the username contains its expiry, and only this server can derive
+        the password.
         """
         ufrag = f"{self._name}+{int(now) + PROBE_CREDENTIAL_TTL_S:x}+{secrets.token_hex(4)}"
         return ufrag, self._password(ufrag)
@@ -117,7 +116,7 @@ class IceLite:
         return None if expired else self._password(ufrag)
 
     def remove(self, agent: IceAgent) -> None:
-        """Forget an agent and its addresses. It may be called again."""
+        """Forget an agent and its addresses. Idempotent."""
         self.by_ufrag.pop(agent.ufrag, None)
         for address in agent.verified:
             if self.by_address.get(address) is agent:
@@ -125,7 +124,7 @@ class IceLite:
         agent.verified.clear()
 
     def remove_address(self, agent: IceAgent, address: SocketAddress) -> None:
-        """Forget one address of an agent. Packets then go to the one proven before it."""
+        """Remove one of an agent's addresses, falling back to the previously verified one."""
         if self.by_address.get(address) is agent:
             del self.by_address[address]
         agent.verified.pop(address, None)
@@ -135,10 +134,10 @@ class IceLite:
     def receive(
         self, data: bytes, address: SocketAddress, now: float
     ) -> tuple[IceAgent | None, bytes] | None:
-        """Handle a STUN datagram, and return the answer with the agent that it proves.
+        """Handle a STUN datagram; return the response and the authenticated agent.
 
-        The agent is None for a test of the connection. Return None to stay silent: senders without
-        our password learn nothing. Answers are shorter than checks.
+        The agent is None for a connection test. Returns None to stay silent, so unauthenticated
+        senders learn nothing. Responses are smaller than requests.
         """
         host = normalize_host(address)
         if not self._limits.allow(address if address in self.by_address else host, now):

@@ -1,4 +1,4 @@
-"""A test of one way to the media server, with the same check that browsers send."""
+"""Probes one route to the media server with the same check that browsers send."""
 
 import asyncio
 import secrets
@@ -14,7 +14,7 @@ PROBE_TIMEOUT_S = 3.0
 
 
 async def probe_route(route: MediaRoute, timeout_s: float = PROBE_TIMEOUT_S) -> float:
-    """Return how many milliseconds the answer took. Raises OSError, also without an answer."""
+    """Return the round-trip time in milliseconds. Raises OSError on failure or timeout."""
     request = build_check(route)
     started_at = time.monotonic()
     try:
@@ -42,7 +42,7 @@ def build_check(route: MediaRoute) -> bytes:
 
 
 def is_response_to(data: bytes, request: bytes, password: str) -> bool:
-    """Return whether a datagram answers the request, from a sender who knows the password."""
+    """Return whether a datagram is an authenticated response to the request."""
     try:
         message = stun.parse_message(data)
         return (

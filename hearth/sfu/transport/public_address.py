@@ -14,13 +14,13 @@ from hearth.sfu.transport.udp import UdpSocket
 logger = logging.getLogger(__name__)
 
 REFRESH_INTERVAL_S = 25.0
-"""How often the server is asked. Routers forget connections that are not used."""
+"""How often to query the server. NATs expire idle mappings."""
 
 _RETRY_TIMEOUTS_S = (0.25, 0.5, 1.0)
 
 
 class StunClient:
-    """Asks from the media socket, and reports each new address."""
+    """Queries from the media socket, and reports each new address."""
 
     def __init__(
         self, udp: UdpSocket, server: str, on_address: Callable[[tuple[str, int]], None]
@@ -35,13 +35,13 @@ class StunClient:
         self._task = asyncio.get_running_loop().create_task(self._poll())
 
     async def wait(self, timeout_s: float) -> None:
-        """Wait for the first answer, but no longer than `timeout_s`."""
+        """Wait up to `timeout_s` for the first response."""
         with suppress(TimeoutError):
             async with asyncio.timeout(timeout_s):
                 await self._responded.wait()
 
     def receive(self, data: bytes) -> bool:
-        """Handle a datagram if it is an answer, and return whether it was.
+        """Handle a datagram if it is a response, and return whether it was.
 
         Only the server knows the ID of the request.
         """
@@ -57,7 +57,7 @@ class StunClient:
         return True
 
     def close(self) -> None:
-        """Stop asking."""
+        """Stop querying."""
         self._task.cancel()
 
     async def _poll(self) -> None:

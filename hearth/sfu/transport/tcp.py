@@ -15,10 +15,10 @@ from hearth.sfu.transport.udp import MAX_DATAGRAM_BYTES, SocketAddress
 from hearth.sfu.transport.webrtc_server import WebRtcServer
 
 AUTH_TIMEOUT_S = 10.0
-"""How often a connection is checked. Without a proven browser behind it, it is closed."""
+"""How often a connection is checked. It is closed unless a browser has authenticated."""
 
 MAX_UNSENT_BYTES = 256 << 10
-"""Maximum bytes that wait to be sent. More media is dropped, because late media is useless."""
+"""The write buffer limit. Excess media is dropped, because late media is useless."""
 
 _numbers = count(1)
 
@@ -45,7 +45,7 @@ class TcpMediaConnection(asyncio.Protocol):
         self._transport = cast(asyncio.Transport, transport)
         name: tuple[str, int] | None = transport.get_extra_info("peername")
         host, port = name[:2] if name else ("", 0)
-        # The third part of UDP addresses is never text, so they cannot be confused.
+        # A UDP address never has a string as its third element, so the two cannot collide.
         self._address = (host, port, "tcp", next(_numbers))
         self._server.streams[self._address] = self
         self._timer = asyncio.get_running_loop().call_later(AUTH_TIMEOUT_S, self._check)
@@ -78,7 +78,7 @@ class TcpMediaConnection(asyncio.Protocol):
         self._on_close()
 
     def write(self, data: bytes) -> bool:
-        """Send one datagram, or drop it. Return whether it left."""
+        """Send or drop one datagram. Return whether it was sent."""
         transport = self._transport
         if transport is None or transport.get_write_buffer_size() > MAX_UNSENT_BYTES:
             return False

@@ -1,7 +1,7 @@
-"""TCP connections on their way to the voice process that they are for.
+"""Routes TCP media connections to the right voice process.
 
-The first frame tells the process. A frame is a length of two bytes and a datagram (RFC 4571); the
-first one is a connectivity check that names an ICE username (RFC 8489, RFC 8445).
+A frame is a two-byte length and a datagram (RFC 4571). The first one is a connectivity check whose
+ICE username identifies the process (RFC 8489, RFC 8445).
 """
 
 import asyncio
@@ -20,7 +20,7 @@ _COOKIE = b"\x21\x12\xa4\x42"
 
 
 def parse_ufrag(data: bytes) -> str | None:
-    """Return the ICE username that a connectivity check is for, or None if it is no check."""
+    """Return a connectivity check's ICE username, or None for other datagrams."""
     if len(data) < _HEADER or data[:2] != _REQUEST or data[4:8] != _COOKIE:
         return None
     offset = _HEADER
@@ -36,8 +36,7 @@ def parse_ufrag(data: bytes) -> str | None:
 
 
 HandoverTarget = Callable[[int, bytes], bool]
-"""Takes over a copy of a connection's descriptor, with the bytes read so far. Returns whether it
-did."""
+"""Adopts a duplicated descriptor and the bytes read so far. Returns True on success."""
 
 
 class TcpHandover(asyncio.Protocol):

@@ -1,7 +1,7 @@
-"""A test of a relay (TURN, RFC 8656) with the same steps that browsers take.
+"""Tests a TURN relay (RFC 8656) with the same steps that browsers take.
 
-The relay must accept the password, forward a packet to the media server and back, and lead nowhere
-else.
+The relay must accept the credentials, forward a packet to the media server and back, and deny all
+other peers.
 """
 
 import asyncio
@@ -25,9 +25,11 @@ from hearth.sfu.transport.probe import (
 )
 
 FORBIDDEN_PEERS = ("192.168.255.253", "10.255.255.253", "169.254.255.253", "192.31.196.1")
-"""Addresses that a relay must not lead to: one for each kind of network. Nobody uses them; the last
-one is reserved for misdirected traffic (RFC 7535). The relay is only asked for permission, and no
-packet is sent there."""
+"""Peers that a relay must deny, one per kind of network.
+
+The addresses are unused; the last is reserved for misdirected traffic (RFC 7535). The test only
+requests a permission, and never sends a packet there.
+"""
 
 _UDP = 17 << 24
 _UNAUTHORIZED, _STALE = 401, 438
@@ -37,13 +39,16 @@ class TurnProbeResult(NamedTuple):
     """The result of a test."""
 
     state: Literal["ok", "unreachable", "untrusted", "refused", "odd", "shut", "lost"]
-    """`refused`: the relay rejects the password. `odd`: it rejects something else. `shut`: it may
-    not lead to the media server. `lost`: no packet came back."""
+    """The outcome.
+
+    `refused`: the credentials were rejected. `odd`: another request was rejected. `shut`: the media
+    server is a denied peer. `lost`: no packet came back.
+    """
     why: str = ""
     ms: float = 0.0
-    """Milliseconds until a packet came back."""
+    """The round-trip time in milliseconds."""
     elsewhere: tuple[str, ...] = ()
-    """The addresses of `FORBIDDEN_PEERS` that the relay would lead to."""
+    """The `FORBIDDEN_PEERS` that the relay permits."""
 
 
 class TurnAddress(NamedTuple):
@@ -140,7 +145,7 @@ async def _permits_peer(client: "_TurnClient", host: str, routes: Sequence[Media
 
 
 class _TurnClient:
-    """A connection to one relay. Its methods raise OSError without an answer, and `TurnError`."""
+    """A connection to one relay. Its methods raise `TurnError`, or OSError on timeout."""
 
     def __init__(self, connection: "_TurnConnection", server: IceServer) -> None:
         self._connection = connection
@@ -149,7 +154,7 @@ class _TurnClient:
         self._key = b""
 
     async def request(self, method: stun.Method, attributes: dict[str, Any]) -> stun.Message:
-        """Send a request, with name and password once the relay asks for them."""
+        """Send a request, with credentials once the relay has asked for them."""
         for _ in range(3):
             request = stun.Message(method, stun.Class.REQUEST, attributes=attributes | self._auth)
             if self._auth:
@@ -169,7 +174,7 @@ class _TurnClient:
         raise TurnError(_STALE, "it takes no nonce of its own")
 
     async def permit(self, host: str, port: int) -> None:
-        """Let packets pass between the relay and a host."""
+        """Create a TURN permission for a host."""
         await self.request(stun.Method.CREATE_PERMISSION, {"XOR-PEER-ADDRESS": (host, port)})
 
     async def round_trip(self, checks: dict[tuple[str, int], tuple[bytes, MediaRoute]]) -> bool:
@@ -198,7 +203,7 @@ class _TurnClient:
         deadline = time.monotonic() + PROBE_TIMEOUT_S
         while time.monotonic() < deadline:
             self._connection.send(request)
-            # TCP repeats lost data by itself.
+            # TCP handles retransmission itself.
             retry_at = (
                 time.monotonic() + RETRANSMIT_INTERVAL_S if self._connection.datagrams else deadline
             )

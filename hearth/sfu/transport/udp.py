@@ -1,4 +1,4 @@
-"""The media server's only UDP socket. It gives each datagram to its connection."""
+"""The media server's single UDP socket, which routes datagrams to their connections."""
 
 import asyncio
 import contextlib
@@ -17,15 +17,15 @@ DatagramHandler = Callable[[memoryview, SocketAddress], None]
 """Handles one datagram. The view is valid until the function returns."""
 
 READ_SLICE_S = 0.002
-"""How long datagrams are handled before other work of the event loop, such as chat, gets its turn.
+"""How long to handle datagrams before yielding to other work, such as chat.
 
-In a large room one datagram can take half a millisecond.
+In a large room, one datagram can take half a millisecond.
 """
 
 MAX_DATAGRAM_BYTES = 2048
 _BUFFER_BYTES = 4 << 20
 _DISCOVERY = b"\x00\x01\x00\x46"
-"""The beginning of a request for IP discovery. It has 74 bytes, unlike any STUN message."""
+"""The prefix of an IP discovery request, which is 74 bytes long, unlike any STUN message."""
 
 
 def is_tcp(address: SocketAddress | None) -> bool:
@@ -52,7 +52,7 @@ def bind_udp(host: str, port: int) -> socket.socket:
 
 
 class UdpSocket:
-    """The socket. `drops` counts the datagrams that the kernel refused to send."""
+    """The media socket. `drops` counts the datagrams that the kernel failed to send."""
 
     def __init__(self) -> None:
         self.inbox = memoryview(bytearray(MAX_DATAGRAM_BYTES))
@@ -91,7 +91,7 @@ class UdpSocket:
         return self._socket.fileno()
 
     def close(self) -> None:
-        """Stop reading and close the socket. It may be called again."""
+        """Stop reading and close the socket. Idempotent."""
         if self._socket is not None:
             assert self._loop is not None
             self._loop.remove_reader(self._socket.fileno())
@@ -99,13 +99,13 @@ class UdpSocket:
             self._socket = None
 
     def send(self, data: bytes | bytearray | memoryview, address: SocketAddress) -> bool:
-        """Send one datagram, or drop it. Return whether it left."""
+        """Send or drop one datagram. Return whether it was sent."""
         if self._socket is None:
             return False
         try:
             self._socket.sendto(data, address)
         except OSError:
-            # The buffer is full, there is no route, or the last datagram was refused. Media never
+            # The buffer is full, there is no route, or the last datagram was rejected. Media never
             # waits.
             self.drops += 1
             return False
@@ -119,7 +119,7 @@ class UdpSocket:
             except BlockingIOError:
                 return
             except OSError:
-                # An ICMP error concerns an earlier datagram. Later ones still wait.
+                # An ICMP error refers to an earlier datagram. Later ones are still queued.
                 continue
             self.receive(self.inbox[:length], address)
 
@@ -136,7 +136,7 @@ class UdpSocket:
         self.feed(data, address)
 
     def receive(self, data: memoryview, address: SocketAddress) -> None:
-        """Give a datagram to its connection. An error there never affects other connections."""
+        """Dispatch a datagram to its connection. Errors there never affect other connections."""
         try:
             if (bot := self.bots.get(address)) is not None:
                 bot(data, address)

@@ -37,32 +37,36 @@ REPORT_INTERVAL_S = 1.0
 FEEDBACK_INTERVAL_S = 0.1
 
 MAX_SOURCES = 32
-"""Maximum SSRCs of one browser: three layers with their repairs, twice, and microphones."""
+"""Maximum SSRCs per browser: two videos with three layers and RTX each, plus microphones."""
 
 MAX_UNBOUND = 4
-"""Maximum SSRCs besides those that belong to no section of its offer."""
+"""Maximum additional SSRCs that match no section of the offer."""
 
 UNBOUND_TTL_S = 0.5
 """How long such an SSRC counts. Late packets of an ended stream must not block the next stream."""
 
 MAX_REPORTERS = 16
-"""Maximum SSRCs that sign its reports, besides those that it sends media with."""
+"""Maximum RTCP sender SSRCs, in addition to the media SSRCs."""
 
 MAX_PACKETS_PER_S, MAX_BYTES_PER_S = 3000.0, 3_500_000.0
-"""Maximum packets and bytes per second from one browser: a camera in all layers, and two screens
-at 1080p60 with their sound. More are dropped."""
+"""Per-browser limits on packets and bytes per second. The excess is dropped.
+
+They allow a camera with all layers, plus two 1080p60 screens with audio.
+"""
 
 MAX_EXCESS_PACKETS, EXCESS_DECAY_PER_S = 20_000, 1000
 """How many dropped packets end the connection, and how many are forgiven each second."""
 
 _MAX_RTCP_BYTES = 1200
 _MAX_REPORTED_LOSS = 77
-"""The largest loss that speakers are told, in 1/256. Beyond 30 % repairs do not help, and the sound
-would get worse for everyone."""
+"""The highest loss reported to speakers, in 1/256.
+
+Beyond 30%, error correction doesn't help and only degrades the audio for everyone.
+"""
 
 
 class WebRtcTransport:
-    """The WebRTC connection of one peer. `failed` says why it can never work."""
+    """One peer's WebRTC connection. `failed` gives the reason for a permanent failure."""
 
     tx: SrtpSession | None = routing_input()
     address: SocketAddress | None = routing_input()
@@ -104,10 +108,10 @@ class WebRtcTransport:
         self._padded_at = 0.0
         self._closed = False
 
-    # Signalling
+    # Signaling
 
     def offer(self, text: str) -> str:
-        """Return the answer to an offer. Raises ValueError with one sentence."""
+        """Return the SDP answer to an offer. Raises ValueError with the reason."""
         offer = sdp.parse(text)
         if not any(section.usable for section in offer.sections):
             raise ValueError("The offer has no Opus, VP8 or H264 that can be answered.")
@@ -115,7 +119,7 @@ class WebRtcTransport:
             raise ValueError("The certificate changed; begin a new connection.")
         server = self.server
         if self._agent is None or self._agent.remote != offer.ufrag:
-            # Packets use the last proven agent until the new one is proven.
+            # Keep using the last verified agent until the new one is verified.
             obsolete = self._agent
             if self._previous_agent is None or (self._agent is not None and self._agent.verified):
                 obsolete, self._previous_agent = self._previous_agent, self._agent
@@ -138,7 +142,7 @@ class WebRtcTransport:
             server.candidates,
             {mid: sdp.SsrcPair(slot.ssrc, slot.rtx) for mid, slot in self.slots.items()},
             self._version,
-            # A microphone is mono. All other sound belongs to a shared screen.
+            # A microphone is mono. All other audio belongs to a shared screen.
             {mid for mid, track in self.tracks.items() if track is not self.peer.microphone},
         )
 
@@ -220,21 +224,21 @@ class WebRtcTransport:
 
     @property
     def can_hear(self) -> bool:
-        """Whether the browser may receive sound."""
+        """Whether the browser may receive audio."""
         return self.peer.permissions.audio_out
 
     @property
     def batched(self) -> bool:
-        """Whether one system call can send to this browser and to others."""
+        """Whether its packets can be batched with others in one system call."""
         return HAS_SENDMMSG and not is_tcp(self.address)
 
     def target(self, template: bytes) -> FanoutTarget:
-        """Return the browser as a target of a fan."""
+        """Return the browser as a target of a fanout."""
         assert self.tx is not None
         return FanoutTarget(self.tx, template, self.destination)
 
     def send(self, packet: bytes) -> bool:
-        """Encrypt one RTP packet and send it. Return whether the packet left."""
+        """Encrypt and send one RTP packet. Return whether it was sent."""
         if not self.ready:
             return False
         assert self.tx is not None
@@ -243,7 +247,7 @@ class WebRtcTransport:
         return sealed is not None and self.server.send(sealed, self.address)
 
     def send_rtcp(self, packet: bytes) -> bool:
-        """Encrypt an RTCP packet and send it. Return whether the packet left."""
+        """Encrypt and send an RTCP packet. Return whether it was sent."""
         if not self.ready or len(packet) > _MAX_RTCP_BYTES:
             return False
         assert self.tx is not None
@@ -254,7 +258,7 @@ class WebRtcTransport:
     # Receiving
 
     def on_check(self, agent: IceAgent) -> None:
-        """Use the address that a connectivity check of this browser has proven."""
+        """Switch to the address that a connectivity check has verified."""
         if agent is not self._agent:
             return
         if self._previous_agent is not None and agent.nominated:
@@ -346,7 +350,7 @@ class WebRtcTransport:
             forward(layer, packet, bytes(data[packet.start : packet.end]), now)
 
     def _within_limit(self, octets: int, now: float) -> bool:
-        """Return whether the browser may send one more packet, and end a flood."""
+        """Return whether one more packet is allowed. Disconnects a flooding browser."""
         if self.limit.allows(octets, now):
             return True
         self._excess += 1
@@ -423,10 +427,10 @@ class WebRtcTransport:
                 elif isinstance(slot, VideoSlot) and slot.layer is not None:
                     slot.layer.request_keyframe(now)
 
-    # Time
+    # Timers
 
     def tick(self, now: float) -> None:
-        """Do what is due. Called about every 50 ms."""
+        """Run due timers. Called about every 50 ms."""
         if self.failed or self._closed:
             return
         if self._dtls is not None and self.rx is None:
@@ -462,7 +466,7 @@ class WebRtcTransport:
             self._report(now)
 
     def _pad(self, now: float) -> None:
-        """Send padding while a higher bitrate is tried."""
+        """Send padding during a bandwidth probe."""
         elapsed, self._padded_at = min(now - self._padded_at, 0.2), now
         remaining = self.peer.bandwidth.padding(now) * elapsed / 8
         if remaining <= 0:
@@ -501,7 +505,7 @@ class WebRtcTransport:
         self.peer.sfu.listener.on_lost(self.peer, reason)
 
     def close(self) -> None:
-        """Release everything that the connection holds. It may be called again."""
+        """Release everything that the connection holds. Idempotent."""
         if self._closed:
             return
         self._closed = True
@@ -522,10 +526,10 @@ class WebRtcTransport:
 
 
 def _report_block(source: RtpSource, now: float) -> rtcp.ReportBlock:
-    """Return how a source arrives, for a receiver report.
+    """Return a source's receiver report block.
 
-    For a microphone, the fraction is what its worst listener loses on the whole way, so that Opus
-    repeats as much. The count of lost packets, by which browsers judge their own way, is ours.
+    For a microphone, the loss fraction is the worst listener's end-to-end loss, so Opus adds enough
+    redundancy. The cumulative count, which browsers use to judge their uplink, is our own.
     """
     block = source.reception.report(now)
     if isinstance(source.track, AudioTrack):

@@ -1,4 +1,4 @@
-"""The socket's side of WebRTC: what all browser connections of one media server share."""
+"""WebRTC state shared by all browser connections to one media server."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ class TcpStream(Protocol):
     """A TCP connection that carries media (`hearth.sfu.transport.tcp`)."""
 
     def write(self, data: bytes) -> bool:
-        """Send one datagram. Return whether it left."""
+        """Send one datagram. Return whether it was sent."""
         ...
 
     def abort(self) -> None:
@@ -30,7 +30,7 @@ class TcpStream(Protocol):
 
 
 class WebRtcServer:
-    """Gives each datagram to the browser connection that it belongs to."""
+    """Routes each datagram to its browser connection."""
 
     def __init__(self, udp: UdpSocket, now: Callable[[], float], name: str = "") -> None:
         self.udp = udp
@@ -59,11 +59,11 @@ class WebRtcServer:
         return self._identity
 
     def wall(self, now: float) -> float:
-        """Return epoch seconds at `now`, from a clock that is never set."""
+        """Convert monotonic `now` to epoch seconds, unaffected by clock adjustments."""
         return self._epoch + now
 
     def send(self, data: bytes, address: SocketAddress) -> bool:
-        """Send a datagram to a browser, or drop it. Return whether it left."""
+        """Send a datagram to a browser, or drop it. Return whether it was sent."""
         if is_tcp(address):
             stream = self.streams.get(address)
             return stream is not None and stream.write(data)
@@ -103,7 +103,7 @@ class WebRtcServer:
                 if agent is not None:
                     agent.listener.on_check(agent)
         elif 20 <= first < 64:
-            # The certificate is sent to proven addresses only.
+            # Send the certificate only to verified addresses.
             agent = self.ice.by_address.get(address)
             if agent is not None:
                 agent.listener.receive_handshake(bytes(data), address, now)
