@@ -39,6 +39,24 @@ MAX_TEXT_LENGTH = 300
 MAX_DETAILS = 10
 """Maximum wrong fields or missing permissions in an entry."""
 
+REVOKED_TOKEN_HINT = (
+    "The bot uses a token that was reset or revoked. Give it the current token,"  # noqa: S105
+    " or reset the token again."
+)
+
+_ROLE_HIERARCHY_HINT = (
+    "Check the bot's permissions, and move its role above the role or member that it changes."
+    " A bot can grant only permissions that it has."
+)
+_MISSING_PERMISSION_HINT = (
+    "Give the bot's role these permissions, and check the permissions of the channel."
+)
+
+_QUOTED = re.compile(r'".*"', re.DOTALL)
+"""The value that the message about a wrong field repeats. It can be something that people wrote."""
+
+_TOKEN = re.compile(r"([\w-]{2,27})\.[\w-]+\.[\w-]+", re.ASCII)
+
 
 class RequestLogBatch(Struct):
     """Refusals that one process has gathered."""
@@ -77,70 +95,6 @@ def log_failure(
     if application_id not in pending:
         asyncio.get_running_loop().call_later(FLUSH_DELAY_S, _start_flush, runtime, application_id)
     pending[application_id] = merge_log_entries([entry, *pending.get(application_id, ())])
-
-
-def _sanitize(text: str) -> str:
-    """Return a text that every database can store."""
-    return text[:MAX_TEXT_LENGTH].encode(errors="replace").decode().replace("\0", "?")
-
-
-def _start_flush(runtime: Runtime, application_id: int) -> None:
-    with suppress(RuntimeError):  # The process is stopping.
-        runtime.tasks.start(_flush(runtime, application_id), name="request-log")
-
-
-async def _flush(runtime: Runtime, application_id: int) -> None:
-    """Store what this process has noted for an application. If storage fails, it is dropped."""
-    entries = runtime.applications.pending_log_entries.pop(application_id, ())
-    if entries:
-        with suppress(ApiError):
-            params = {"user_id": application_id}
-            await dispatch(
-                runtime, OPERATIONS["store_refusals"], SYSTEM, params, RequestLogBatch(entries)
-            )
-
-
-@operation(name="store_refusals", commits=True)
-async def append_request_log(scope: SystemUserScope, body: RequestLogBatch) -> None:
-    """Add refusals to a request log, under the lock of the bot's aggregate."""
-    runtime, application_id = scope.runtime, int(scope.params["user_id"])
-    log = await runtime.metadata.get_request_log(application_id)
-    entries = merge_log_entries([*body.refusals, *(log.refusals if log else ())])
-    await runtime.write([RequestLog(application_id=application_id, refusals=entries)])
-
-
-@operation("GET", PATH)
-async def get_request_log(scope: ApplicationScope, application_id: int) -> list[RequestLogEntry]:
-    """Return the last 100 refusals of an application, the newest first."""
-    log = await scope.runtime.metadata.get_request_log(application_id)
-    pending = scope.runtime.applications.pending_log_entries.get(application_id, ())
-    return list(merge_log_entries([*pending, *(log.refusals if log else ())]))
-
-
-@operation("DELETE", PATH, commits=True)
-async def clear_request_log(scope: ApplicationScope, application_id: int) -> None:
-    """Delete all entries of an application's request log."""
-    scope.runtime.applications.pending_log_entries.pop(application_id, None)
-    await scope.runtime.write([], [RequestLog(application_id=application_id)])
-
-
-REVOKED_TOKEN_HINT = (
-    "The bot uses a token that was reset or revoked. Give it the current token, or reset the token"
-    " again."
-)
-
-_ROLE_HIERARCHY_HINT = (
-    "Check the bot's permissions, and move its role above the role or member that it changes."
-    " A bot can grant only permissions that it has."
-)
-_MISSING_PERMISSION_HINT = (
-    "Give the bot's role these permissions, and check the permissions of the channel."
-)
-
-_QUOTED = re.compile(r'".*"', re.DOTALL)
-"""The value that the message about a wrong field repeats. It can be something that people wrote."""
-
-_TOKEN = re.compile(r"([\w-]{2,27})\.[\w-]+\.[\w-]+", re.ASCII)
 
 
 def log_api_error(
@@ -191,6 +145,51 @@ def _format_field_errors(errors: Mapping[str, Any], path: tuple[str, ...] = ()) 
         for error in inner:
             message = _QUOTED.sub("…", error["message"])
             yield f"{'.'.join(path)}: {message}" if path else message
+
+
+def _sanitize(text: str) -> str:
+    """Return a text that every database can store."""
+    return text[:MAX_TEXT_LENGTH].encode(errors="replace").decode().replace("\0", "?")
+
+
+def _start_flush(runtime: Runtime, application_id: int) -> None:
+    with suppress(RuntimeError):  # The process is stopping.
+        runtime.tasks.start(_flush(runtime, application_id), name="request-log")
+
+
+async def _flush(runtime: Runtime, application_id: int) -> None:
+    """Store what this process has noted for an application. If storage fails, it is dropped."""
+    entries = runtime.applications.pending_log_entries.pop(application_id, ())
+    if entries:
+        with suppress(ApiError):
+            params = {"user_id": application_id}
+            await dispatch(
+                runtime, OPERATIONS["store_refusals"], SYSTEM, params, RequestLogBatch(entries)
+            )
+
+
+@operation(name="store_refusals", commits=True)
+async def append_request_log(scope: SystemUserScope, body: RequestLogBatch) -> None:
+    """Add refusals to a request log, under the lock of the bot's aggregate."""
+    runtime, application_id = scope.runtime, int(scope.params["user_id"])
+    log = await runtime.metadata.get_request_log(application_id)
+    entries = merge_log_entries([*body.refusals, *(log.refusals if log else ())])
+    await runtime.write([RequestLog(application_id=application_id, refusals=entries)])
+
+
+@operation("GET", PATH)
+async def get_request_log(scope: ApplicationScope, application_id: int) -> list[RequestLogEntry]:
+    """Return the last 100 refusals of an application, the newest first."""
+    log = await scope.runtime.metadata.get_request_log(application_id)
+    pending = scope.runtime.applications.pending_log_entries.get(application_id, ())
+    return list(merge_log_entries([*pending, *(log.refusals if log else ())]))
+
+
+@operation("DELETE", PATH, commits=True)
+async def clear_request_log(scope: ApplicationScope, application_id: int) -> None:
+    """Delete all entries of an application's request log."""
+    scope.runtime.applications.pending_log_entries.pop(application_id, None)
+    await scope.runtime.write([], [RequestLog(application_id=application_id)])
 
 
 async def find_application_by_token(runtime: Runtime, token: str) -> int | None:

@@ -95,7 +95,7 @@ async def put_import_piece(
     except UploadSpaceError as error:
         raise _disk_full_error(error) from None
     except InvalidChunkError:
-        text = "The piece is damaged, or reaches beyond the end of the file."
+        text = "The chunk is damaged, or extends past the end of the file."
         raise invalid_form((("data",), "IMPORT_PIECE_INVALID", text)) from None
     return _upload_object(entry)
 

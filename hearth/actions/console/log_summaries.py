@@ -71,7 +71,8 @@ async def _format_channel(runtime: Runtime, channel_id: int) -> str:
     if snapshot is None or snapshot.guild is None:
         return f"channel {channel_id}"
     channel = snapshot.channel(channel_id)
-    return f"#{sanitize_log_text(channel.name) if channel else channel_id} in {sanitize_log_text(snapshot.guild.name)}"
+    name = sanitize_log_text(channel.name) if channel else channel_id
+    return f"#{name} in {sanitize_log_text(snapshot.guild.name)}"
 
 
 def sanitize_log_text(text: str, limit: int = MAX_FIELD_LENGTH) -> str:

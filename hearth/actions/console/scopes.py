@@ -60,19 +60,6 @@ class ConsoleScope(Scope):
         return 0
 
 
-class ChangingInConsole(ConsoleScope):
-    """For operators with a recent proof.
-
-    The operation must call `log_operator_action` before it acts.
-    """
-
-    @classmethod
-    async def locate(cls, runtime: Runtime, caller: Principal, params: Params) -> int:
-        key = await super().locate(runtime, caller, params)
-        require_proof(runtime, caller, params)
-        return key
-
-
 class ConsoleProofScope(ConsoleScope):
     """For operators who ask for a proof. The aggregate is the caller's own."""
 

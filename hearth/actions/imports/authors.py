@@ -38,7 +38,7 @@ from hearth.runtime.runtime import Runtime
 FileFetcher = Callable[[str, int], AsyncIterator[bytes]]
 """The method `file` of a source."""
 
-BOT_TOKEN_PURPOSE = "bot of an origin"
+BOT_TOKEN_PURPOSE = "bot of an origin"  # noqa: S105 - a key label, not a secret
 """The use under which a bot's token is sealed."""
 
 BOT_TOKEN_TTL_MS = 90 * 24 * 3_600_000

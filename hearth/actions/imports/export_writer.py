@@ -13,7 +13,7 @@ from hearth.core.errors import UNKNOWN_GUILD, ApiError
 from hearth.core.guilds.channels import TEXT_CHANNELS
 from hearth.core.guilds.models import Snapshot
 from hearth.core.ids import MAX_ID
-from hearth.core.imports import export_format as names
+from hearth.core.imports import export_format
 from hearth.core.imports.export_format import GuildExportManifest, to_export_json
 from hearth.core.imports.export_serializers import (
     Marks,
@@ -84,16 +84,16 @@ class _ExportWriter:
     async def write(self) -> None:
         runtime, archive = self._runtime, self._archive
         manifest = GuildExportManifest(
-            format=names.FORMAT,
-            version=names.VERSION,
+            format=export_format.FORMAT,
+            version=export_format.VERSION,
             exported_at=timestamp(runtime.wall_ms()),
             program=f"Hearth {__version__}",
         )
-        await archive.write(names.MANIFEST, _pretty_json(manifest))
+        await archive.write(export_format.MANIFEST, _pretty_json(manifest))
         snapshot = await self._get_snapshot()
         await self._load_images(guild_image_paths(snapshot))
         guild = serialize_guild(snapshot, self._images)
-        await archive.write(names.GUILD, _pretty_json(to_export_json(guild)))
+        await archive.write(export_format.GUILD, _pretty_json(to_export_json(guild)))
         await self._write_settings()
         await self._write_members(snapshot)
         await self._write_bans()
@@ -125,7 +125,7 @@ class _ExportWriter:
             )
             if response.value:
                 await self._archive.write(
-                    f"{names.SETTINGS}{name}.json", _pretty_json(response.value)
+                    f"{export_format.SETTINGS}{name}.json", _pretty_json(response.value)
                 )
 
     async def _write_members(self, snapshot: Snapshot) -> None:
@@ -142,34 +142,36 @@ class _ExportWriter:
                 )
                 for each in page
             ]
-            await self._write_lines(names.MEMBERS, records)
+            await self._write_lines(export_format.MEMBERS, records)
 
     async def _write_bans(self) -> None:
-        await self._archive.write(names.BANS, b"")
+        await self._archive.write(export_format.BANS, b"")
         after = 0
         while page := await self._runtime.metadata.bans(self._guild_id, PAGE_SIZE, after=after):
             await self._load_users(each.user_id for each in page)
             records = [
                 ForeignBan(user=self._users[each.user_id], reason=each.reason) for each in page
             ]
-            await self._write_lines(names.BANS, records)
+            await self._write_lines(export_format.BANS, records)
             after = page[-1].user_id
 
     async def _write_threads(self, snapshot: Snapshot) -> list[int]:
         """Write the threads of the exported channels, and return their IDs."""
-        await self._archive.write(names.THREADS, b"")
+        await self._archive.write(export_format.THREADS, b"")
         ids, exported_ids = await self._runtime.metadata.thread_ids(self._guild_id), list[int]()
         for start in range(0, len(ids), PAGE_SIZE):
             page = await self._runtime.metadata.threads(
                 self._guild_id, ids[start : start + PAGE_SIZE]
             )
             page = [each for each in page if each.channel.parent_id in snapshot.channels]
-            await self._write_lines(names.THREADS, [serialize_thread(each) for each in page])
+            await self._write_lines(
+                export_format.THREADS, [serialize_thread(each) for each in page]
+            )
             exported_ids += [each.channel.id for each in page]
         return exported_ids
 
     async def _write_messages(self, channel_id: int) -> None:
-        log, name, after = self._runtime.log, names.messages_file(channel_id), 0
+        log, name, after = self._runtime.log, export_format.messages_file(channel_id), 0
         await self._archive.write(name, b"")
         while page := decode_messages((await log.page(channel_id, PAGE_SIZE, after=after))[::-1]):
             attached = await log.load_marks(channel_id, [each.id for each in page], 0, cold=True)
@@ -232,7 +234,7 @@ class _ExportWriter:
     def _add_file(self, blob: bytes, filename: str) -> str:
         """Return the name of a blob in the export, and note that it has to be written."""
         extension = _EXTENSION.search(filename.lower())
-        name = f"{names.FILES}{blob.hex()}{extension[0] if extension else ''}"
+        name = f"{export_format.FILES}{blob.hex()}{extension[0] if extension else ''}"
         self._files[name] = blob
         return name
 
@@ -249,4 +251,4 @@ class _ExportWriter:
                 missing.append(name)
             await self._get_snapshot()  # The export of a deleted guild ends.
         if missing:
-            await self._archive.write(names.MISSING, "\n".join([*missing, ""]).encode())
+            await self._archive.write(export_format.MISSING, "\n".join([*missing, ""]).encode())

@@ -58,6 +58,28 @@ _UNFINISHED_STATES = frozenset({ImportStatus.PAUSED, ImportStatus.STOPPED})
 _WRITING_STATES = frozenset({ImportStatus.RUNNING, ImportStatus.FOLLOWING, ImportStatus.UNDOING})
 
 
+class ImportBotForm(Struct, kw_only=True):
+    """A bot of Discord, or of the Hearth at `address`."""
+
+    token: BotToken
+    address: Annotated[str, Meta(min_length=1, max_length=300)] | None = None
+
+
+@operation(name="describe_import_bot")
+async def describe_import_bot(scope: OperatorScope, body: ImportBotForm) -> BotReport:
+    """Return a bot's communities and invite links. The token is not stored.
+
+    A failure is an error of the form, whose code is the reason in capitals.
+    """
+    try:
+        return await scope.runtime.imports.discord().describe_bot(body.token, body.address)
+    except ImportSourceError as failed:
+        field = "address" if body.address and not failed.reason.startswith("token") else "token"
+        raise invalid_form(
+            ((field,), failed.reason.upper(), describe_reason(failed.reason))
+        ) from None
+
+
 @operation(name="check_import")
 async def check_import(scope: OperatorScope, body: ImportSourceForm) -> ImportObject:
     """Start the check of a source. It writes nothing but its result."""
@@ -200,11 +222,11 @@ async def _resolve_owner_id(runtime: Runtime, run: ImportRun, name: str | None) 
     if snapshot is not None and snapshot.guild is not None:
         return snapshot.guild.owner_id
     if name is None:
-        text = "Name the person who will own the new community."
+        text = "Name the user who will own the new community."
         raise invalid_form((("owner",), "BASE_TYPE_REQUIRED", text))
     owner = await find_user(runtime, name)
     if not await can_own_guild(runtime, owner.id):
-        text = "Only a person with an active account can own a community."
+        text = "Only a human user with an active account can own a community."
         raise invalid_form((("owner",), "IMPORT_OWNER_INVALID", text))
     return owner.id
 
@@ -296,25 +318,3 @@ def _serialize_losses(losses: Iterable[ImportLoss]) -> list[ReasonObject]:
         )
         for loss in losses
     ]
-
-
-class ImportBotForm(Struct, kw_only=True):
-    """A bot of Discord, or of the Hearth at `address`."""
-
-    token: BotToken
-    address: Annotated[str, Meta(min_length=1, max_length=300)] | None = None
-
-
-@operation(name="describe_import_bot")
-async def describe_import_bot(scope: OperatorScope, body: ImportBotForm) -> BotReport:
-    """Return a bot's communities and invite links. The token is not stored.
-
-    A failure is an error of the form, whose code is the reason in capitals.
-    """
-    try:
-        return await scope.runtime.imports.discord().describe_bot(body.token, body.address)
-    except ImportSourceError as failed:
-        field = "address" if body.address and not failed.reason.startswith("token") else "token"
-        raise invalid_form(
-            ((field,), failed.reason.upper(), describe_reason(failed.reason))
-        ) from None

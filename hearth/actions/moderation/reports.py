@@ -136,7 +136,9 @@ async def _submit(scope: GuildScope, report: Report) -> FiledReportObject:
     if duplicates:
         report = replace(duplicates[0], category=report.category, comment=report.comment)
     elif len(own) >= MAX_OPEN_REPORTS:
-        text = f"You have {MAX_OPEN_REPORTS} open reports here. Wait until moderators have decided some."
+        text = (
+            f"You have {MAX_OPEN_REPORTS} open reports here. Wait for a moderator to review them."
+        )
         raise invalid_form((("category",), "REPORTS_MAX_OPEN", text))
     if report.guild_id is None:
         return await _submit_to_operators(scope, report)

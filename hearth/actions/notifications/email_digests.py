@@ -154,10 +154,10 @@ class DigestSender:
             try:
                 sent += await self._send(user_id, missed, recipients, evaluator)
             except (ApiError, StorageFullError) as error:
-                logger.warning("%s, mail about missed messages not noted user=%d",
+                logger.warning("%s, digest email not recorded user=%d",
                                failure_reason(error), user_id)  # fmt: skip
             except Exception:
-                logger.exception("mail about missed messages failed user=%d", user_id)
+                logger.exception("digest email failed user=%d", user_id)
                 missed.next_check_ms = now + RECHECK_DELAY_MS
             if not missed.messages:
                 del self.missed[user_id]
@@ -323,4 +323,4 @@ async def run_digests(runtime: Runtime) -> None:
             await digests.scan_mentions()
             await digests.send_due()
         except Exception:
-            logger.exception("missed messages not looked for")
+            logger.exception("digest scan failed")

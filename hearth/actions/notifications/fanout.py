@@ -192,7 +192,7 @@ class NotificationFanout:
                 return await self._fan_out(aggregate_id, messages)
             except Exception:
                 logger.exception(
-                    "new messages not looked at home=%d count=%d", aggregate_id, len(messages)
+                    "notification fanout failed home=%d count=%d", aggregate_id, len(messages)
                 )
             await asyncio.sleep(RETRY_DELAY_S)
 

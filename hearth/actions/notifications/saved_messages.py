@@ -195,10 +195,10 @@ async def run_reminders(runtime: Runtime) -> None:
                 checked = True
             has_more = await send_due_reminders(runtime)
         except ApiError as exc:  # The disk is full.
-            logger.warning("reminders wait reason=%s", exc.error.text)
+            logger.warning("reminders delayed reason=%s", exc.error.text)
             has_more = False
         except Exception:
-            logger.exception("reminders wait")
+            logger.exception("reminders delayed")
             has_more = False
 
 

@@ -98,7 +98,7 @@ async def _run_forever(work: Callable[[], Awaitable[None]]) -> None:
         try:
             await work()
         except StorageFullError as error:
-            logger.warning("%s, notifications wait", error.reason)
+            logger.warning("%s, notifications delayed", error.reason)
         except Exception:
             logger.exception("notifications failed")
         else:
@@ -111,4 +111,4 @@ async def _shut_down(notifier: Notifier) -> None:
     try:
         await notifier.save()
     except StorageFullError as error:
-        logger.warning("%s, decisions about notifications lost", error.reason)
+        logger.warning("%s, notification decisions lost", error.reason)

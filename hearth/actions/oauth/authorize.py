@@ -102,7 +102,7 @@ async def answer_oauth2_request(
     runtime = scope.runtime
     request = await validate_authorization_request(runtime, query)
     if not body.authorize:
-        denied = {"error": "access_denied", "error_description": "The person denied the request."}
+        denied = {"error": "access_denied", "error_description": "The user denied the request."}
         return _build_redirect(runtime, request, query, denied)
     permissions = request.permissions
     if BOT_SCOPE in request.scopes and body.permissions is not None:

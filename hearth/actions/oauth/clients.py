@@ -46,5 +46,5 @@ def _parse_basic_auth(header: str) -> tuple[str, str] | None:
     try:
         name, _, password = base64.b64decode(encoded).decode().partition(":")
     except ValueError:
-        raise invalid_client_error("The header Authorization is not valid base64.") from None
+        raise invalid_client_error("The Authorization header is not valid base64.") from None
     return unquote_plus(name), unquote_plus(password)

@@ -145,7 +145,7 @@ async def _apply_guild_grants(
     except ApiError as exc:
         if exc.error.status >= 500:
             raise
-        text = f"The person can no longer grant this in the community: {exc.error.text}"
+        text = f"The user can no longer grant this in the community: {exc.error.text}"
         raise oauth_error("invalid_grant", text) from None
     if response is not None and code.guild_id is not None and BOT_SCOPE in code.scopes:
         snapshot = (await runtime.load_aggregate(code.guild_id)).snapshot
@@ -191,7 +191,7 @@ async def _issue_tokens(
 ) -> OAuthTokenObject:
     """Store and return new tokens, which use up `code` or replace `old`."""
     if not await is_active(runtime, user_id):
-        raise oauth_error("invalid_grant", "The person's account is disabled.")
+        raise oauth_error("invalid_grant", "The user's account is disabled.")
     access = secrets.token_urlsafe(32)
     response = OAuthTokenObject(
         access_token=access, expires_in=ACCESS_TOKEN_TTL_S, scope=" ".join(scopes)

@@ -93,7 +93,7 @@ def _flow_problems(request: AuthorizationRequest, query: AuthorizeQuery) -> list
     if (request.wants_code or request.redirect_uri) and (
         request.redirect_uri not in application.redirect_uris
     ):
-        text = "Must be exactly one of the application's redirect addresses."
+        text = "Must be exactly one of the application's redirect URIs."
         problems.append((("redirect_uri",), "INVALID_REDIRECT_URI", text))
     if query.code_challenge:
         if query.code_challenge_method != "S256":

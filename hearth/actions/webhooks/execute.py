@@ -53,6 +53,9 @@ RATE = Rate(5, per=2)
 SUSTAINED_RATE = Rate(60, per=60)
 """Maximum new messages of a webhook by all of its paths. A member can write as many."""
 
+MAX_GITHUB_BODY_BYTES = 5 << 20
+"""Maximum size of a delivery from GitHub. A push lists the files of up to 2,048 commits."""
+
 
 class ExecuteScope(PathTokenScope):
     """For callers with the token of a webhook or of an interaction.
@@ -256,10 +259,6 @@ async def update_original_webhook_message(
 async def delete_original_webhook_message(scope: ExecuteScope, query: ThreadQuery) -> None:
     """Delete the first answer to an interaction."""
     await scope.delete(None, query)
-
-
-MAX_GITHUB_BODY_BYTES = 5 << 20
-"""Maximum size of a delivery from GitHub. A push lists the files of up to 2,048 commits."""
 
 
 @operation("POST", f"{PATH}/slack", rate=RATE)

@@ -223,10 +223,10 @@ class ApplicationPatch(Form, kw_only=True):
         for name in ("interactions_endpoint_url", "custom_install_url"):
             url = getattr(self, name)
             if url and _url_scheme(url) not in ("http", "https"):
-                yield (name,), "URL_TYPE_INVALID_URL", "Use an address that starts with https://."
+                yield (name,), "URL_TYPE_INVALID_URL", "Use a URL that starts with https://."
         for index, url in enumerate(self.redirect_uris or ()):
             if _url_scheme(url) in ("", *_UNSAFE_SCHEMES) or "#" in url:
-                message = "Use a whole address without #, such as https://example.org/callback."
+                message = "Use an absolute URL without #, such as https://example.org/callback."
                 yield ("redirect_uris", index), "URL_TYPE_INVALID_URL", message
         for kind, config in (self.integration_types_config or {}).items():
             if kind != GUILD_INSTALL and config is not None:

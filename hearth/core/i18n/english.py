@@ -17,21 +17,21 @@ ENGLISH: Final = Translations(
         subject="Set a new password",
         text=("You can set a new password for your account {user} on {server}.",),
         button="Set a new password",
-        after="The link works once, within an hour. If you did not ask for it, ignore this e-mail:"
+        after="The link works once, within an hour. If you did not ask for it, ignore this email:"
         " your password stays as it is.",
     ),
     confirm=AccountEmailTexts(
-        subject="Confirm your e-mail address",
+        subject="Confirm your email address",
         text=("The account {user} on {server} wants to use this address.",),
         button="Confirm the address",
-        after="The link works for one day. If this is not your account, ignore this e-mail.",
+        after="The link works for one day. If this is not your account, ignore this email.",
     ),
     address_changed=AccountEmailTexts(
-        subject="Your e-mail address was changed",
+        subject="Your email address was changed",
         text=(
-            "The e-mail address of your account {user} on {server} was changed. This address gets"
-            " no more mail about the account.",
-            "If this was not you, somebody knows your password. Log in, change the password, and"
+            "The email address of your account {user} on {server} was changed. This address gets"
+            " no more email about the account.",
+            "If this was not you, someone knows your password. Log in, change the password, and"
             " set your address again. If you cannot log in, ask the person who runs the server.",
         ),
         button="Open the settings",
@@ -46,7 +46,7 @@ ENGLISH: Final = Translations(
         button="Set a new password",
     ),
     way_added=AccountEmailTexts(
-        subject="Your account has a new way to log in",
+        subject="Your account has a new login method",
         text=(
             "A passkey or an account at another service was added to your account {user} on"
             " {server}.",
@@ -60,15 +60,15 @@ ENGLISH: Final = Translations(
         text=(
             "The operator {facts} has created a link that sets a new password for your account"
             " {user} on {server}. The link works once, within a day.",
-            "If you did not ask for it, contact the people who run the server. Anybody with the"
+            "If you did not ask for it, contact the people who run the server. Anyone with the"
             " link can log in as you.",
         ),
         button="Check your account",
     ),
     login=AccountEmailTexts(
-        subject="New log-in to your account",
+        subject="New login to your account",
         text=(
-            "Somebody logged in to your account {user} on {server}.",
+            "Someone logged in to your account {user} on {server}.",
             "{facts}",
             "If this was you, there is nothing to do. If not, log out this device and change your"
             " password.",
@@ -79,7 +79,7 @@ ENGLISH: Final = Translations(
         subject="{server} needs your attention",
         text=("Your server {server} reports:",),
         button="Open the chat",
-        after="You get this mail as an operator of this server, and again each week while the"
+        after="You get this email as an operator of this server, and again each week while the"
         " problem lasts.",
     ),
     device="{client} on {system}",
@@ -95,19 +95,19 @@ ENGLISH: Final = Translations(
         heading="Direct messages from {name}",
         more="And {count} more.",
         open="Open {server}",
-        why="You get this e-mail because you have not read these messages on any device.",
+        why="You get this email because you have not read these messages on any device.",
         often="Choose how often",
-        stop="Stop these e-mails",
+        stop="Stop these emails",
     ),
     unsubscribe=UnsubscribeTexts(
-        ask="Stop these e-mails?",
-        ask_text="You will get no more e-mails about missed mentions and direct messages. E-mails"
+        ask="Stop these emails?",
+        ask_text="You will get no more emails about missed mentions and direct messages. Emails"
         " about your account still arrive.",
-        stop="Stop these e-mails",
-        done="You will get no more of these e-mails",
+        stop="Stop these emails",
+        done="You will get no more of these emails",
         done_text="You can turn them on again in the settings, under Notifications.",
         invalid="This link is not valid",
-        invalid_text="To stop these e-mails, open the settings and choose Notifications.",
+        invalid_text="To stop these emails, open the settings and choose Notifications.",
     ),
     raid_alert=(
         "**Possible raid:** {count} accounts joined in a short time. They and all further "

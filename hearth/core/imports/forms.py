@@ -13,6 +13,12 @@ ImportAction = Literal["start", "pause", "resume", "finish", "undo", "discard"]
 
 BotToken = Annotated[str, Meta(min_length=1, max_length=200)]
 
+MAX_CHUNK_BYTES = 2 << 20
+"""Maximum bytes in one piece of an upload."""
+
+FileName = Annotated[str, Meta(min_length=1, max_length=255)]
+Size = Annotated[int, Meta(ge=0, le=1 << 50)]
+
 
 class ImportSourceForm(Struct, kw_only=True):
     """The source to check. "discord" needs `token`, and all other kinds need `path`."""
@@ -129,11 +135,7 @@ class ImportUndoPreview(Struct, kw_only=True):
     """False if there are more messages than were counted."""
 
 
-MAX_CHUNK_BYTES = 2 << 20
-"""Maximum bytes in one piece of an upload."""
-
-FileName = Annotated[str, Meta(min_length=1, max_length=255)]
-Size = Annotated[int, Meta(ge=0, le=1 << 50)]
+# Uploads
 
 
 class ImportFileRef(Struct):

@@ -23,6 +23,8 @@ from hearth.core.imports.models import (
     SourceSpec,
 )
 
+# Sources
+
 
 class ImportSourceError(Exception):
     """The source cannot go on. The import stops, and can be resumed.
@@ -107,6 +109,9 @@ class ImportSource(Protocol):
         ...
 
 
+# Stored imports
+
+
 class ImportStore(Protocol):
     """The runs of imports, and everything that they have brought."""
 
@@ -141,6 +146,9 @@ class ImportStore(Protocol):
     ) -> set[int]:
         """Return those of these IDs that rows about messages of other channels have."""
         ...
+
+
+# The import folder
 
 
 class ImportFile(Struct, frozen=True, kw_only=True):
@@ -210,6 +218,9 @@ class ImportFolder(Protocol):
         Raises `ImportSourceError`.
         """
         ...
+
+
+# Discord's API
 
 
 class BotGuild(Struct, kw_only=True):

@@ -2,8 +2,8 @@
 
 REASONS: dict[str, str] = {
     # The job
-    "community_deleted": "The community was deleted here. Check the source again to start anew.",
-    "owner_deleted": "The owner's account is disabled or gone. Start anew with another owner.",
+    "community_deleted": "The community was deleted here. Check the source again to start over.",
+    "owner_deleted": "The owner's account is disabled or gone. Start over with another owner.",
     "other_community": "The source now holds another community than at the check.",
     "disk_full": "The disk is full. Free some space, then resume the import.",
     "token_missing": "The bot token is no longer stored. Resume the import with a new token.",
@@ -12,7 +12,7 @@ REASONS: dict[str, str] = {
     " server's log if it happens again.",
     "fault": "The import met an unexpected error. The server's log has the details.",
     "message_id_taken": "Messages were left out, because their IDs belong to other messages here.",
-    "message_from_future": "Messages were left out, because their time lies in the future.",
+    "message_from_future": "Messages were left out, because they are dated in the future.",
     "profile_picture_lost": "Profile pictures could not be read.",
     # Structure, messages and files
     "guild_id_taken": "The ID of the community is invalid, or something else here has it.",
@@ -31,11 +31,11 @@ REASONS: dict[str, str] = {
     "channel_denials": "These channels were closed to some people or roles. They are open to"
     " those people until they claim their old messages or get their old roles.",
     "too_many_tags": "Tags were left out. A forum can have 20, and a post 5.",
-    "thread_without_channel": "Threads were left out, because their channel did not come over.",
+    "thread_without_channel": "Threads were left out, because their channel was not imported.",
     "too_many_active_threads": "Threads were archived. A community can have 1,000 active ones.",
     "expression_unavailable": "Emojis or stickers beyond the limit show in old messages only.",
     "too_many_expressions": "Emojis or stickers were left out, because there are too many.",
-    "picture_unusable": "Pictures were left out, because they are damaged or of an unknown type.",
+    "picture_unusable": "Images were left out, because they are damaged or of an unknown type.",
     "file_not_in_source": "Files were left out, because the source does not have them.",
     "file_too_large": "Files were left out, because they exceed the size limit of this server.",
     "file_type_refused": "Files were left out, because this server does not allow their type.",
@@ -43,13 +43,13 @@ REASONS: dict[str, str] = {
     "too_many_files": "Files were left out. A message can have 10.",
     "author_stays_out": "Messages of people who asked for deletion were left out.",
     "message_type_unknown": "System messages were left out, because Hearth lacks their type.",
-    "message_empty": "Messages were left out, because nothing of their content came over.",
+    "message_empty": "Messages were left out, because none of their content is usable.",
     "message_invalid": "Messages were left out, because they are malformed.",
     "message_cut": "Messages above 4,000 characters were cut. A file has their whole text.",
     "reply_elsewhere": "Replies to messages in other channels became ordinary messages.",
-    "embed_unfit": "Embeds lost parts that are too long, or addresses that are unsafe.",
+    "embed_unfit": "Embeds lost parts that are too long, or unsafe URLs.",
     "components_invalid": "Buttons or layouts were left out, because Hearth cannot show them.",
-    "sticker_as_name": "Stickers without a usable picture were replaced by their names.",
+    "sticker_as_name": "Stickers without a usable image were replaced by their names.",
     "poll_invalid": "Polls were left out, because they are malformed.",
     "votes_without_voter": "Votes in open polls were left out, because their voters are unknown.",
     "reactions_without_user": "Reactions were left out, because their authors are unknown.",
@@ -62,13 +62,14 @@ REASONS: dict[str, str] = {
     # Discord's API
     "token_refused": "The bot token was refused. Reset the token in the Developer Portal, and enter"
     " the new one.",
-    "token_malformed": "This is no bot token. Copy it from the page Bot in the Developer Portal.",
+    "token_malformed": "This is not a bot token. Copy it from the Bot page in the Developer"
+    " Portal.",
     "token_of_person": "This looks like a person's own token. Hearth works only with the token of a"
     " bot. Change your password if you have shown the token to anybody.",
     "content_intent_missing": "The bot cannot read the text of messages. Turn on Message Content"
-    " Intent on its page Bot in the Developer Portal, then try again.",
+    " Intent on its Bot page in the Developer Portal, then try again.",
     "members_intent_missing": "The bot cannot list the members. Turn on Server Members Intent on"
-    " its page Bot in the Developer Portal, then try again.",
+    " its Bot page in the Developer Portal, then try again.",
     "bot_not_in_community": "The bot is not in this community. Add it with its invite link.",
     "community_not_chosen": "The bot is in several communities. Choose one of them.",
     "address_refused": "Hearth sends no token to this address. Use a public address with https://,"
@@ -80,26 +81,26 @@ REASONS: dict[str, str] = {
     "two_factor_required": "Discord withholds bans or private threads until the bot's owner"
     " turns on two-factor authentication. Turn it on, and import again.",
     "source_moved": "The source redirects to another address. Enter that address instead.",
-    "source_strange": "The source gave an answer that Hearth does not understand. Check its"
+    "source_strange": "The source sent a response that Hearth does not understand. Check its"
     " address, and try again later.",
     "rate_limited": "The source asks the bot to wait for a long time. Try again later.",
     "pages_missing": "The source holds back a part of this channel. Try again later.",
-    "channel_unreadable": "The bot cannot read this channel, so its messages stay behind. Give the"
+    "channel_unreadable": "The bot cannot read this channel, so its messages are skipped. Give the"
     " bot access, and import again.",
-    "channels_maybe_hidden": "The bot is no administrator, so private channels may be missing from"
-    " this list.",
+    "channels_maybe_hidden": "The bot is not an administrator, so private channels may be missing"
+    " from this list.",
     "channel_gone": "This channel was deleted at the source during the import.",
     "threads_unreadable": "The bot cannot list the archived threads of this channel.",
-    "private_threads_unreadable": "Private threads of this channel stay behind, if it has any. The"
+    "private_threads_unreadable": "Private threads of this channel are skipped, if it has any. The"
     " bot needs the permission Manage Threads.",
     "thread_members_unreadable": "The bot cannot list the members of this thread.",
-    "bans_unreadable": "Bans stay behind. The bot needs the permission Ban Members.",
+    "bans_unreadable": "Bans are skipped. The bot needs the permission Ban Members.",
     "reactors_unreadable": "The source did not tell who reacted to or voted on some messages.",
     "message_strange": "Messages were left out, because Hearth does not understand their form.",
     "download_gone": "Files no longer exist at the source.",
     "download_failed": "Files could not be downloaded, even after several tries. Run the import"
     " again to add them.",
-    "download_refused": "Files were left out, because they lie at an internal or invalid address.",
+    "download_refused": "Files were left out, because their URLs are internal or invalid.",
     "direct_refused": "The bot cannot send you a direct message. Allow direct messages from members"
     " of the old community, or ask an administrator.",
     "post_refused": "The bot cannot post in this channel. Give it access, or choose another one.",
@@ -114,13 +115,13 @@ REASONS: dict[str, str] = {
     "export_not_json": "This export is in HTML, CSV or plain text. Export again as JSON.",
     "export_is_data_package": "This is one person's data package. It cannot restore a community."
     " Import with a bot, or export with DiscordChatExporter.",
-    "export_packed_otherwise": "This archive is no zip file, or it holds further archives. Unpack"
+    "export_packed_otherwise": "This archive is not a zip file, or contains other archives. Unpack"
     " it, then upload its folder or one zip file of it.",
     "export_torn": "The zip file is cut short, and its remains cannot be imported. Download or"
     " copy it again.",
     "export_has_too_many_files": "The export has more than 500,000 files. Export shorter periods,"
     " and import them one after the other.",
-    "zip_torn": "The zip file is cut short. The files behind the tear are missing. Download or"
+    "zip_torn": "The zip file is cut short. The remaining files are missing. Download or"
     " copy it again, and import once more.",
     "zip_too_dense": "The zip file unpacks to more than 300 times its size. If you trust it,"
     " unpack it and upload the folder.",
@@ -129,7 +130,7 @@ REASONS: dict[str, str] = {
     " upload the folder.",
     "export_outside_folder": "This path leads out of the import folder. Name an export in it.",
     "export_on_other_node": "This node does not have the export. Another node may have been the"
-    " owner when it was uploaded. Upload it again under the same name, then go on.",
+    " leader when it was uploaded. Upload it again under the same name, then resume.",
     "export_changed": "A file of the export has changed or vanished during the import. Put it"
     " back, then resume the import.",
     "export_has_no_channels": "The export has no channel that can be read.",
@@ -139,7 +140,7 @@ REASONS: dict[str, str] = {
     "export_has_other_community": "The export also has this community. Import it from a folder of"
     " its own, or name its ID.",
     "direct_messages_left_out": "Direct conversations were left out. They belong to no community.",
-    "json_torn": "These files are cut short. Their complete messages come over. Export them again,"
+    "json_torn": "These files are cut short. Their intact messages are imported. Export them again,"
     " and import once more to add the rest.",
     "json_items_damaged": "Entries in these files are damaged or too large, and were skipped.",
     "json_encoding_guessed": "These files are not in UTF-8, and were read as Windows-1252. Some"
@@ -152,7 +153,7 @@ REASONS: dict[str, str] = {
     "dce_channel_missing": "The export has threads of these channels, but not their own messages.",
     "dce_files_not_saved": "Attachments are missing, because the export has only links to them."
     " To get them, export with --media, and import again.",
-    "dce_emojis_not_saved": "Custom emojis are missing, because the export lacks their pictures."
+    "dce_emojis_not_saved": "Custom emojis are missing, because the export lacks their images."
     " To get them, export with --media.",
     "dce_mentions_plain": "Mentions and emojis stay plain text, because their names are ambiguous."
     " To avoid that, export with --markdown false. If these messages are here already, undo their"

@@ -177,9 +177,16 @@ def call_tag(channel_id: int) -> str:
 def build_dismissal(tag: str, at_ms: int, badge: int, texts: Translations) -> Notification:
     """Return what takes away the notification with this tag."""
     return Notification(
-        tag=tag, title=texts.notifications.hidden["read"], body="", path="/", kind="read", at_ms=at_ms,
-        badge=badge, silent=True, language=texts.language,
-    )  # fmt: skip
+        tag=tag,
+        title=texts.notifications.hidden["read"],
+        body="",
+        path="/",
+        kind="read",
+        at_ms=at_ms,
+        badge=badge,
+        silent=True,
+        language=texts.language,
+    )
 
 
 def _message_path(location: ChannelLocation, message_id: int) -> str:

@@ -1,11 +1,11 @@
-"""Decides whether a person is notified of a message: now, later, in a digest, or never.
+"""Decides whether a user is notified of a message: now, later, in a digest, or never.
 
-`decide` is pure, so the same message can be looked at again when its notification is due. The rules
+`decide` is pure, so the same message can be reevaluated when its notification is due. The rules
 apply in this order:
 
-1. access, blocked people, and messages that are read already
-2. mutes, levels and suppressed mentions: does the person want to know?
-3. do not disturb, quiet hours, presence and the delay: is this the moment?
+1. access, blocked users, and messages that were already read
+2. mutes, levels and suppressed mentions: does the user want to know?
+3. do not disturb, quiet hours, presence and the delay: is this a good time?
 """
 
 from collections.abc import Iterable

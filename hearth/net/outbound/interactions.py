@@ -54,7 +54,7 @@ class EndpointClient:
         try:
             target = URL(url)
             if target.scheme != "https" and not self._policy.is_allowlisted(target):
-                raise BlockedHostError("The address must begin with https://.")
+                raise BlockedHostError("The URL must begin with https://.")
             async with self._session.post(
                 target,
                 data=body,

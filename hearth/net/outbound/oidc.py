@@ -181,7 +181,7 @@ class OidcClient:
         if self._client_id not in audience or party != self._client_id:
             raise SsoProviderError("The ID token is for another client.")
         if claims.nonce != visit.nonce:
-            raise SsoProviderError("The ID token belongs to another log-in.", FailureKind.ITEM)
+            raise SsoProviderError("The ID token belongs to another login.", FailureKind.ITEM)
         if not (claims.nbf or 0) - LEEWAY_S <= wall < claims.exp + LEEWAY_S:
             raise SsoProviderError(
                 "The ID token is not valid now. Check the clocks of both servers."
@@ -193,7 +193,7 @@ class OidcClient:
             return
         if claims.auth_time < visit.began_s - visit.max_age_s - LEEWAY_S:
             raise SsoProviderError(
-                "The provider did not ask the person to log in again.", FailureKind.ITEM
+                "The provider did not ask the user to log in again.", FailureKind.ITEM
             )
 
     async def discover(self) -> OidcDiscovery:
@@ -223,7 +223,7 @@ class OidcClient:
             discovery.jwks_uri,
         ):
             if not is_secure_url(each):
-                raise SsoProviderError(f"The provider's address {each[:200]!r} has no HTTPS.")
+                raise SsoProviderError(f"The provider's URL {each[:200]!r} has no HTTPS.")
         self._discovery = now + DISCOVERY_TTL_S, discovery
         return discovery
 
@@ -277,7 +277,7 @@ class OidcClient:
         if status != 200:
             temporary = classify_status(status) is FailureKind.TEMPORARY
             failure = FailureKind.TEMPORARY if temporary else FailureKind.OPERATOR
-            raise SsoProviderError(f"{url} answers with status {status}.", failure)
+            raise SsoProviderError(f"{url} responds with status {status}.", failure)
         return response
 
     async def _request(
@@ -302,7 +302,7 @@ class OidcClient:
                 async for chunk in response.content.iter_any():
                     body += chunk
                     if len(body) > MAX_RESPONSE_BYTES:
-                        raise SsoProviderError(f"The answer of {url} is too long.")
+                        raise SsoProviderError(f"The response from {url} is too long.")
         except BlockedHostError as error:
             raise SsoProviderError(f"{error} Add the host to allowed_hosts in [outside].") from None
         except ClientConnectorCertificateError:

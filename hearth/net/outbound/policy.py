@@ -140,7 +140,7 @@ class OutboundPolicy:
         if url.scheme not in ("http", "https") or not host:
             raise BlockedHostError("Only http:// and https:// URLs are allowed.")
         if f".{host.rstrip('.')}".endswith(self._blocked):
-            raise BlockedHostError(f"The operator refuses {host}.")
+            raise BlockedHostError(f"The operator has blocked {host}.")
         if (host, port) in self._allowed:
             return
         if port not in DEFAULT_PORTS:

@@ -76,14 +76,14 @@ async def _read_page(url: str, route: PolicyOrProxy) -> tuple[str, str]:
     try:
         async with _create_session(route, TIMEOUT_S) as session, session.get(url) as response:
             if response.status != 200:
-                raise ReleaseFetchError(f"url in [updates] answers with status {response.status}.")
+                raise ReleaseFetchError(f"url in [updates] responds with status {response.status}.")
             while len(text) < MAX_PAGE_BYTES and (
                 chunk := await response.content.read(MAX_PAGE_BYTES)
             ):
                 text += chunk
     except BlockedHostError as error:
         raise ReleaseFetchError(
-            "url in [updates] is no public address on port 80 or 443."
+            "url in [updates] is not a public URL on port 80 or 443."
         ) from error
     except (ClientError, TimeoutError, ValueError) as error:
         raise ReleaseFetchError(

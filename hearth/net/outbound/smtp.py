@@ -126,7 +126,7 @@ class SmtpMailer:
             # Writing the headers takes several milliseconds.
             message = await asyncio.to_thread(self.build_message, email)
         except ValueError:
-            return _undeliverable("The address is not a valid e-mail address.")
+            return _undeliverable("The address is not a valid email address.")
         to = deliverable_email(email.to)
         options = [] if to.isascii() else ["SMTPUTF8"]
         client = self._create_client(CONNECT_TIMEOUT_S)
@@ -211,7 +211,7 @@ class SmtpMailer:
         what = "recipient" if at_recipient else "mail"
         reason = f"{self.endpoint} does not accept the {what}: {_format_reply(reply.message)}"
         problem = AlertText(f"Email is not delivered. {redact_addresses(reason)}", rejection.remedy)
-        logger.warning("letter refused kind=%s reason=%s", rejection.kind, redact_addresses(reason))
+        logger.warning("email rejected kind=%s reason=%s", rejection.kind, redact_addresses(reason))
         self._backoff_s = INITIAL_BACKOFF_S
         if rejection.kind is FailureKind.OPERATOR:
             self.health.record_failure(rejection.kind, problem, now)
@@ -237,7 +237,7 @@ class SmtpMailer:
         now, wait_s = self._now(), self._backoff_s
         self._pause_reason, self._paused_until = self._explain_error(error), now + wait_s
         self._backoff_s = min(wait_s * 2, MAX_BACKOFF_S)
-        logger.warning("mail server not usable reason=%s", redact_addresses(self._pause_reason))
+        logger.warning("mail server unavailable reason=%s", redact_addresses(self._pause_reason))
         problem = AlertText(
             f"Email is not delivered. {redact_addresses(self._pause_reason)}", _TEST_HINT
         )
@@ -253,26 +253,29 @@ class SmtpMailer:
         if isinstance(error, SMTPAuthenticationError):
             if error.message.startswith(("5.7.139 ", "5.7.30 ")):
                 return (
-                    f"{endpoint} rejects the login: {_format_reply(error.message)} If Microsoft 365 has turned"
-                    " off passwords for SMTP, use an SMTP relay. Hearth does not support OAuth."
+                    f"{endpoint} rejects the login: {_format_reply(error.message)}"
+                    " If Microsoft 365 has turned off passwords for SMTP, use an SMTP relay."
+                    " Hearth does not support OAuth."
                 )
             return (
-                f"{endpoint} rejects user and password: {_format_reply(error.message)} Check both in [mail]."
-                " Some providers need a password of its own for programs."
+                f"{endpoint} rejects user and password: {_format_reply(error.message)}"
+                " Check both in [mail]. Some providers require an app password."
             )
         if isinstance(error, SMTPSenderRefused):
             rejection = classify_smtp_reply(error.code, error.message, at_recipient=False)
+            reply = _format_reply(error.message)
             if rejection in (QUOTA, LOGIN):
-                return f"{endpoint} does not accept mail: {_format_reply(error.message)} {rejection.remedy}"
+                return f"{endpoint} does not accept mail: {reply} {rejection.remedy}"
             return (
-                f"{endpoint} does not accept mail from {settings.sender}: {_format_reply(error.message)}"
+                f"{endpoint} does not accept mail from {settings.sender}: {reply}"
                 " Set sender in [mail] to the address of the user."
             )
         for cause in causes:
             if isinstance(cause, ssl.SSLCertVerificationError):
                 return (
-                    f"The certificate of {endpoint} is not valid: {_format_reply(cause.verify_message)} Set"
-                    " server in [mail] to the name in the certificate."
+                    f"The certificate of {endpoint} is not valid:"
+                    f" {_format_reply(cause.verify_message)}"
+                    " Set server in [mail] to the name in the certificate."
                 )
         if any(isinstance(cause, ssl.SSLError) for cause in causes):
             return f'{endpoint} does not begin with TLS. Set tls in [mail] to "starttls".'
@@ -289,12 +292,12 @@ class SmtpMailer:
             return f"{endpoint} refuses the connection: {_format_reply(error.message)}"
         if "STARTTLS" in str(error):
             return (
-                f'{endpoint} offers no encryption. Set tls in [mail] to "tls", or to "none" for a mail'
-                " server on this machine."
+                f'{endpoint} offers no encryption. Set tls in [mail] to "tls", or to "none"'
+                " for a mail server on this machine."
             )
         if isinstance(error, SMTPNotSupported) or "AUTH" in str(error):
             return (
-                f"{endpoint} offers no log-in. Remove user and password from [mail], or check port."
+                f"{endpoint} offers no login. Remove user and password from [mail], or check port."
             )
         return f"The connection to {endpoint} failed: {_format_reply(str(error))}"
 
@@ -323,11 +326,11 @@ def _header_address(text: str, name: str = "") -> Address:
     try:
         return Address(name, addr_spec=text)
     except (HeaderParseError, IndexError, AttributeError) as error:
-        raise ValueError("no e-mail address") from error
+        raise ValueError("no email address") from error
 
 
 def _undeliverable(reason: str) -> DeliveryResult:
-    logger.warning("letter refused kind=%s reason=%s", FailureKind.ITEM, reason)
+    logger.warning("email rejected kind=%s reason=%s", FailureKind.ITEM, reason)
     return DeliveryResult(result="refused", reason=reason)
 
 

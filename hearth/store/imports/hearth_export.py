@@ -8,7 +8,7 @@ import msgspec
 from msgspec import Struct
 
 from hearth.core.guilds.channels import TEXT_CHANNELS
-from hearth.core.imports import export_format as names
+from hearth.core.imports import export_format
 from hearth.core.imports.export_format import GuildExportManifest
 from hearth.core.imports.foreign import (
     ForeignAttachment,
@@ -68,18 +68,18 @@ class HearthExportSource:
         return await asyncio.to_thread(self._read_guild)
 
     def iter_threads(self) -> AsyncIterator[list[ForeignChannel]]:
-        return self._read(names.THREADS, ForeignChannel)
+        return self._read(export_format.THREADS, ForeignChannel)
 
     def iter_members(self) -> AsyncIterator[list[ForeignMember]]:
-        return self._read(names.MEMBERS, ForeignMember)
+        return self._read(export_format.MEMBERS, ForeignMember)
 
     def iter_bans(self) -> AsyncIterator[list[ForeignBan]]:
-        return self._read(names.BANS, ForeignBan)
+        return self._read(export_format.BANS, ForeignBan)
 
     async def iter_messages(
         self, channel_id: int, after: int
     ) -> AsyncIterator[list[ForeignMessage]]:
-        name, last = names.messages_file(channel_id), 0
+        name, last = export_format.messages_file(channel_id), 0
         async for page in self._read(name, ForeignMessage):
             kept: list[ForeignMessage] = []
             for each in page:
@@ -110,12 +110,12 @@ class HearthExportSource:
     # These methods block.
 
     def _read_guild(self) -> ForeignGuild:
-        manifest = self._read_json(names.MANIFEST, GuildExportManifest)
-        if manifest.format != names.FORMAT:
+        manifest = self._read_json(export_format.MANIFEST, GuildExportManifest)
+        if manifest.format != export_format.FORMAT:
             raise ImportSourceError("export_kind_unknown", self._archive.name)
-        if manifest.version > names.VERSION:
+        if manifest.version > export_format.VERSION:
             raise ImportSourceError("export_too_new", self._archive.name)
-        return self._read_json(names.GUILD, ForeignGuild)
+        return self._read_json(export_format.GUILD, ForeignGuild)
 
     def _read_json(self, name: str, kind: type[T]) -> T:
         try:
@@ -129,13 +129,15 @@ class HearthExportSource:
         archive, losses, guild = self._archive, LossTracker(), self._read_guild()
         survey = SourceSurvey(guild=guild)
         ids = [channel.id for channel in guild.channels if channel.type in TEXT_CHANNELS]
-        for page in self._read_pages(names.THREADS, ForeignChannel, losses):
+        for page in self._read_pages(export_format.THREADS, ForeignChannel, losses):
             survey.threads += len(page)
             ids += [each.id for each in page]
-        survey.members = sum(map(len, self._read_pages(names.MEMBERS, ForeignMember, losses)))
+        survey.members = sum(
+            map(len, self._read_pages(export_format.MEMBERS, ForeignMember, losses))
+        )
         for id in dict.fromkeys(ids):
-            if (entry := archive.find(names.messages_file(id))) is None:
-                losses.add("export_part_missing", names.messages_file(id))
+            if (entry := archive.find(export_format.messages_file(id))) is None:
+                losses.add("export_part_missing", export_format.messages_file(id))
             else:
                 survey.messages[id] = 0
                 for line in self._read_lines(entry, losses):
@@ -147,9 +149,9 @@ class HearthExportSource:
         survey.stored_bytes = 0
         for entry in archive.entries:
             name = entry.name.removeprefix(archive.root).removeprefix("/")
-            if name.startswith(names.FILES):
+            if name.startswith(export_format.FILES):
                 survey.stored_bytes += entry.size
-            elif name.startswith(names.SETTINGS):
+            elif name.startswith(export_format.SETTINGS):
                 losses.add("export_settings", name)
         survey.losses = [*archive.losses, *losses.take()]
         return survey

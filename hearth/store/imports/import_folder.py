@@ -111,6 +111,7 @@ class DiskImportFolder:
         return await asyncio.to_thread(self._open, path)
 
     def _open(self, path: str) -> tuple["ImportArchive", str]:
+        # Imported lazily, because most servers never open an export.
         from hearth.store.imports.archive import ImportArchive
         from hearth.store.imports.format_detection import detect_export_format
 

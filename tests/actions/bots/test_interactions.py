@@ -292,7 +292,7 @@ async def test_the_request_log_says_why_an_interaction_failed(play: InteractionE
     at = {"interaction_id": int(got["id"]), "interaction_token": got["token"]}
     await dispatch(app.entry, OPERATIONS["note_refused_answer"], ANONYMOUS, at)
     offline, subject, text = await failure()
-    assert (offline, subject, "answer was refused" in text) == (False, "Command ping", True)
+    assert (offline, subject, "response was rejected" in text) == (False, "Command ping", True)
 
     at = {"user_id": BOT, "session_id": "s", "client": "web"}
     online = msgspec.convert({"status": "online"}, PresencePut)

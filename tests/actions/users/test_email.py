@@ -85,11 +85,11 @@ async def test_an_address_is_confirmed_by_its_link(app: AppHarness, box: Mailbox
 async def test_a_new_passkey_and_its_log_in_are_reported(app: AppHarness, box: Mailbox) -> None:
     device, _ = await add_passkey(app, await register_confirmed(app, box))
     await send_due_emails(app.leader)
-    assert link_in(await box.next("new way to log in")).endswith("/settings/security")
+    assert link_in(await box.next("new login method")).endswith("/settings/security")
     body = device.get(await call_with_token(app, None, "start_passkey_login"))
     await call_with_token(app, None, "login_with_passkey", body, **FIREFOX)
     await poll_until(lambda: send_due_emails(app.leader))
-    assert "Firefox" in text_of(await box.next("New log-in"))
+    assert "Firefox" in text_of(await box.next("New login"))
 
 
 async def test_the_operator_takes_an_account_back(app: AppHarness, box: Mailbox) -> None:
@@ -227,7 +227,7 @@ async def test_a_log_in_from_a_new_device_is_reported_once(app: AppHarness, box:
         await log_in(app, "dan", **FIREFOX)
         await wait_until(lambda: not len(app.entry.tasks))
     assert await send_due_emails(app.leader) == 1
-    text = text_of(await box.next("New log-in"))
+    text = text_of(await box.next("New login"))
     assert "Firefox on Linux, from the address 203.0.113.9" in text
 
 

@@ -268,4 +268,4 @@ async def test_a_rejected_answer_is_not_logged_as_silence(hasty: GuildEnv) -> No
     assert (await bot.post(callback(got), wrong)).status == 400
     assert not (await hasty.bob.event("INTERACTION_FAILURE"))["offline"]
     reasons = {each["subject"]: each["reason"] for each in await logged(hasty, bot, 2)}
-    assert reasons["Component b"] == "The bot answered, but its answer was refused."
+    assert reasons["Component b"] == "The bot responded, but its response was rejected."

@@ -247,4 +247,4 @@ def test_an_objection_takes_a_number_or_a_member_id_of_slack(server: Server) -> 
     words = "admin", "--data", server.data, "author", "object", "--yes"
     for id in ("123", "U012AB3CD"):
         assert "leave this person out" in hearth(*words, id).stdout
-    assert "no user ID" in hearth(*words, "ursula").stderr
+    assert "not a user ID" in hearth(*words, "ursula").stderr

@@ -155,7 +155,7 @@ async def test_one_click_ends_digests_and_opening_the_page_does_not(server: Serv
     async with aiohttp.ClientSession() as mail_program:
         url = f"{server.url}/unsubscribe/{code}"
         async with mail_program.get(url) as page:
-            assert (page.status, "Stop these e-mails?" in await page.text()) == (200, True)
+            assert (page.status, "Stop these emails?" in await page.text()) == (200, True)
         async with mail_program.get(url, headers={"Accept-Language": "de"}) as page:
             assert '<html lang="de">' in await page.text()
             assert "Diese E-Mails abbestellen?" in await page.text()
@@ -164,7 +164,7 @@ async def test_one_click_ends_digests_and_opening_the_page_does_not(server: Serv
             assert wrong.status == 404
         one_click = {"List-Unsubscribe": "One-Click"}
         async with mail_program.post(url, data=one_click) as done:
-            assert (done.status, "no more of these e-mails" in await done.text()) == (200, True)
+            assert (done.status, "no more of these emails" in await done.text()) == (200, True)
     assert await mails() == "never"
     await ann.close()
 

@@ -323,7 +323,7 @@ async def test_operators_hear_of_a_newer_version(tmp_path: Path, releases: str) 
     server = Server(tmp_path / "data")
     for version, line, keys in (
         ("9.0.0", "alert key=update: Hearth 9.0.0 is available.", ["update"]),
-        ("gone?token=secret", "url in [updates] answers with status 404", ["update"]),
+        ("gone?token=secret", "url in [updates] responds with status 404", ["update"]),
         ("0.0.1", "alert cleared key=update", []),
     ):
         server.env["HEARTH_UPDATES_URL"] = f"{releases}/{version}"
@@ -365,7 +365,7 @@ async def test_the_console_installs_only_a_signed_release(machine: Machine, work
         server = machine.serve(Server(machine.data, **env))
         server.create_user("ann")
         change_settings(server, {"updates.url": f"http://127.0.0.1:{server.port}/SHA256SUMS"})
-        assert "no public address" in (await run_task(server, "look"))[0]["text"]
+        assert "not a public URL" in (await run_task(server, "look"))[0]["text"]
         change_settings(server, {"updates.url": str(site.make_url("/SHA256SUMS"))})
         await wait_for_state(server, lambda state: state["machine"]["updates"]["newer"] == "9.0.0")
         Signer(machine.folder / "stranger").sign(file)

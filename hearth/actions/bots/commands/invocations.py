@@ -24,6 +24,8 @@ from hearth.core.users.models import Application
 from hearth.core.validation import FormProblem
 from hearth.runtime.scopes import ChannelScope
 
+_USER_OPTION_TYPES = OptionType.USER, OptionType.MENTIONABLE
+
 
 class Invocation(Struct, kw_only=True):
     """A command that the caller may run, with its checked options.
@@ -82,9 +84,6 @@ async def validate_invocation(
     if problems:
         raise invalid_form(*problems)
     return invocation
-
-
-_USER_OPTION_TYPES = OptionType.USER, OptionType.MENTIONABLE
 
 
 def _check_access(

@@ -33,7 +33,7 @@ from hearth.core.bots.components.submissions import (
     validate_component_input,
     validate_modal_submission,
 )
-from hearth.core.bots.interactions.events import InteractionCreate as InteractionCreated
+from hearth.core.bots.interactions.events import InteractionCreate
 from hearth.core.bots.interactions.forms import (
     AnyInteractionRequest,
     AutocompleteRequest,
@@ -191,14 +191,14 @@ def _send_to_bot(
     )
     add_pending(runtime, pending)
     started = {"id": str(record.id), "nonce": nonce, "answer_seconds": answer_s}
-    events = [InteractionCreated(record.user_id, encode(started))]
+    events = [InteractionCreate(record.user_id, encode(started))]
     if application.interactions_endpoint_url and runtime.interactions.endpoints is not None:
         pending.by_http = True
         runtime.tasks.start(
             deliver_to_endpoint(runtime, application, pending, token, json), name="endpoint"
         )
     else:
-        events.insert(0, InteractionCreated(application.bot_id, json, record.guild_id or 0))
+        events.insert(0, InteractionCreate(application.bot_id, json, record.guild_id or 0))
     scope.publish(events)
     return pending
 

@@ -89,7 +89,7 @@ async def deliver_to_endpoint(
         failure = str(error), "Check that the endpoint runs, and that this server can reach it."
     except ApiError as exc:
         log_api_error(runtime, application.id, "interaction", describe_interaction(pending), exc)
-        failure = "The response of the endpoint was refused.", "See the entry with the error."
+        failure = "The endpoint's response was rejected.", "See the entry with the error."
     pending.by_http = False
     if failure is not None and is_unanswered(runtime, pending):
         fail_interaction(runtime, pending, *failure)

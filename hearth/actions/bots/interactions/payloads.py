@@ -8,6 +8,7 @@ from typing import Any
 from msgspec import UNSET, Raw, Struct
 
 from hearth.actions.messages.render import load_message_users, render_message
+from hearth.core.bots.commands.models import CONTEXT_BOT_DM, CONTEXT_GUILD
 from hearth.core.bots.interactions.message_metadata import InteractionRecord
 from hearth.core.guilds.channels import Channel, channel_object
 from hearth.core.guilds.members import Member, member_object, partial_member_json
@@ -23,9 +24,6 @@ from hearth.core.users.models import user_json
 from hearth.runtime.scopes import ChannelScope
 
 Json = dict[str, Any]
-
-CONTEXT_GUILD, CONTEXT_BOT_DM = 0, 1
-"""Values of `context`."""
 
 
 class ResolvedData(Struct, kw_only=True):

@@ -74,7 +74,7 @@ def _explain_timeout(runtime: Runtime, pending: PendingInteraction) -> tuple[str
     """Return the reason and the remedy for the request log."""
     if pending.rejected:
         return (
-            "The bot answered, but its answer was refused.",
+            "The bot responded, but its response was rejected.",
             "Correct the error that this log shows for the request to `/callback`.",
         )
     reason = f"The bot did not answer within {runtime.settings.answer_s} seconds."
@@ -82,7 +82,7 @@ def _explain_timeout(runtime: Runtime, pending: PendingInteraction) -> tuple[str
         return reason, "The bot appeared offline. Check that it runs and connects to this server."
     return reason, (
         "Check that the bot runs, and that its code handles this interaction."
-        " If its work takes longer, defer the answer first."
+        " If its work takes longer, defer the response first."
     )
 
 

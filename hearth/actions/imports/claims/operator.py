@@ -126,6 +126,6 @@ def _parse_foreign_id(body: ObjectionForm) -> int:
     if body.slack_id is None:
         raise invalid_form((("id",), "BASE_TYPE_REQUIRED", "This field is required"))
     if not _SLACK_ID.fullmatch(body.slack_id):
-        text = "This is no user ID. Enter a number, or a member ID of Slack such as U012AB3CD."
+        text = "This is not a user ID. Enter a number, or a Slack member ID such as U012AB3CD."
         raise invalid_form((("slack_id",), "SLACK_ID_INVALID", text))
     return id_from_name(body.slack_id)

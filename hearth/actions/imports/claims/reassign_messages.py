@@ -62,10 +62,10 @@ async def run_author_sweeps(runtime: Runtime) -> None:
                 is_first = False
             await sweep_all(runtime)
         except ApiError as exc:
-            logger.warning("messages not moved to their authors reason=%s", exc)
+            logger.warning("message reassignment failed reason=%s", exc)
             pause_s = RETRY_DELAY_S
         except Exception:
-            logger.exception("messages not moved to their authors")
+            logger.exception("message reassignment failed")
             pause_s = RETRY_DELAY_S
         with suppress(TimeoutError):
             async with asyncio.timeout(pause_s):

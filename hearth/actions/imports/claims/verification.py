@@ -117,7 +117,7 @@ async def _get_requested_author(scope: GuildScope, body: ClaimForm) -> ImportedA
     else:
         author = await find_author_by_username(runtime, scope.guild.id, body.username)
     if author is None or (await load_user_object(runtime, author.id)).bot:
-        text = "No single person had this username. Open your profile at one of your old messages."
+        text = "No single user had this username. Open your profile at one of your old messages."
         raise claim_error("username", "AUTHOR_NOT_FOUND", text)
     await require_unclaimed(runtime, author)
     return author
@@ -173,7 +173,7 @@ async def _finish_login(scope: GuildScope, origin: ImportOrigin, body: ClaimForm
     """Return the author who has logged in with Discord, in a log-in that this session began."""
     runtime, (client_id, secret) = scope.runtime, _get_client_credentials(scope, origin)
     failed = claim_error(
-        "secret", "LOGIN_FAILED", "The log-in has expired or was refused. Begin again."
+        "secret", "LOGIN_FAILED", "The login has expired or was rejected. Try again."
     )
     ticket = body.state.partition(".")[2]
     if (

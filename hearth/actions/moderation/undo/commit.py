@@ -21,7 +21,7 @@ from hearth.core.commits import Entity
 from hearth.core.community.models import SCREENING_FEATURE
 from hearth.core.errors import ApiError
 from hearth.core.events.base import Event
-from hearth.core.guilds.audit_log import AuditAction as A
+from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.bans import Ban
 from hearth.core.guilds.channels import Channel
 from hearth.core.guilds.events import (
@@ -91,19 +91,22 @@ class UndoCommit(Struct):
             for thread_id, user_id in effect.threads if isinstance(effect, MembersRemoved) else ():
                 if user_id in restored:
                     self.joined.setdefault(thread_id, set()).add(user_id)
-        if action.action_type in (A.MEMBER_KICK, A.MEMBER_BAN_ADD) and action.target_id:
+        if (
+            action.action_type in (AuditAction.MEMBER_KICK, AuditAction.MEMBER_BAN_ADD)
+            and action.target_id
+        ):
             self.pardoned.add(action.target_id)
         if step.is_complete:
             self.beside.append(replace(action, undone=True))
-        if action.action_type != A.MEMBER_PRUNE:
+        if action.action_type != AuditAction.MEMBER_PRUNE:
             self.audit += self._build_audits(pairs)
         elif pairs:  # One entry for all, like the prune itself.
             changes = [FieldChange("restored_members", None, len(pairs))]
-            self.audit.append(AuditDraft(A.MEMBER_UPDATE, None, changes))
+            self.audit.append(AuditDraft(AuditAction.MEMBER_UPDATE, None, changes))
         for each in step.effects:
             if each.kind == "messages":
                 author = int(each.user_id) if each.user_id else None
-                kind = A.MEMBER_UPDATE if author else A.CHANNEL_UPDATE
+                kind = AuditAction.MEMBER_UPDATE if author else AuditAction.CHANNEL_UPDATE
                 changes = [FieldChange("restored_messages", None, each.count)]
                 channel = self.draft.channel(action.target_id or 0)
                 self.audit.append(AuditDraft(kind, action.target_id, changes, channel=channel))
@@ -282,7 +285,13 @@ class UndoCommit(Struct):
         for pair in pairs:
             match pair:
                 case (Role() | None as old, Role() | None as new) if one := old or new:
-                    kind = A.ROLE_UPDATE if old and new else A.ROLE_DELETE if old else A.ROLE_CREATE
+                    kind = (
+                        AuditAction.ROLE_UPDATE
+                        if old and new
+                        else AuditAction.ROLE_DELETE
+                        if old
+                        else AuditAction.ROLE_CREATE
+                    )
                     entry = AuditDraft(kind, one.id, roles.role_audit_changes(old, new))
                     audits.append(entry if old else _mark_restored(entry))
                 case _ if whole_role:
@@ -296,11 +305,13 @@ class UndoCommit(Struct):
                 case Member() as old, Member() as new:
                     audits += self._member_audits(old, new)
                 case None, Member() as new:
-                    audits.append(_mark_restored(AuditDraft(A.MEMBER_UPDATE, new.user_id)))
+                    audits.append(
+                        _mark_restored(AuditDraft(AuditAction.MEMBER_UPDATE, new.user_id))
+                    )
                 case None, Ban() as ban:
-                    audits.append(AuditDraft(A.MEMBER_BAN_ADD, ban.user_id))
+                    audits.append(AuditDraft(AuditAction.MEMBER_BAN_ADD, ban.user_id))
                 case Ban() as ban, None:
-                    audits.append(AuditDraft(A.MEMBER_BAN_REMOVE, ban.user_id))
+                    audits.append(AuditDraft(AuditAction.MEMBER_BAN_REMOVE, ban.user_id))
                 case _:
                     pass
         return audits
@@ -308,7 +319,7 @@ class UndoCommit(Struct):
     def _member_audits(self, old: Member, new: Member) -> list[AuditDraft]:
         audits: list[AuditDraft] = []
         if diff := members.member_audit_changes(old, new):
-            audits.append(AuditDraft(A.MEMBER_UPDATE, new.user_id, diff))
+            audits.append(AuditDraft(AuditAction.MEMBER_UPDATE, new.user_id, diff))
         moved = [role for id in {*old.roles} ^ {*new.roles} if (role := self.draft.roles.get(id))]
         if moved:
             given = [role for role in moved if role.id in new.roles]

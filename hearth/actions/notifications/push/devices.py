@@ -95,7 +95,7 @@ class DeliveryRecorder:
         try:
             await self._runtime.write(uses)
         except ApiError as error:
-            logger.warning("%s, results of notifications lost=%d", failure_reason(error), len(uses))
+            logger.warning("%s, push results lost=%d", failure_reason(error), len(uses))
 
 
 class _RecordingTransport(Struct):

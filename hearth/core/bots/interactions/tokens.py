@@ -14,7 +14,7 @@ from typing import NamedTuple
 
 from hearth.core.encryption import NONCE_BYTES, keyed_hash
 
-TOKEN_PREFIX = "aW50ZXJhY3Rpb246"
+TOKEN_PREFIX = "aW50ZXJhY3Rpb246"  # noqa: S105 - not a secret
 """The word "interaction:" in Base64. Programs that search for leaked secrets know it."""
 
 _IDS = struct.Struct(">QQQ")

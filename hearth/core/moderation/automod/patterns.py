@@ -1,8 +1,8 @@
-r"""Translates the patterns of rules for RE2, which matches in linear time.
+r"""Translates automod regex patterns for RE2, which matches in linear time.
 
 Patterns are written in the dialect of Rust's regex library, as for Discord. RE2 differs in two
 ways. Its `\w`, `\d`, `\s` and `\b` know only ASCII, so they are rewritten. And it reads some syntax
-with another meaning, which is refused here.
+with another meaning, so that syntax is rejected.
 """
 
 import re
@@ -174,7 +174,7 @@ def _check_counts(tokens: Sequence[_Token]) -> None:
 def _rewrite_boundaries(tokens: list[_Token]) -> None:
     r"""Let `\b` at both ends of a pattern work in all scripts.
 
-    RE2 cannot look at a neighbour without matching it, so `\b` inside a pattern stays as it is.
+    RE2 cannot look at a neighbor without matching it, so `\b` inside a pattern stays as it is.
     """
     first, last = _find_edge_tokens(tokens, forward=True), _find_edge_tokens(tokens, forward=False)
     for index, token in enumerate(tokens):

@@ -68,7 +68,8 @@ def render_email(
     html = "".join(_render_html(block) for block in blocks)
     if footer:
         text += "\n\n-- \n" + "\n".join(_render_text(block) for block in footer)
-        html += f'<hr><p style="{_FOOTER_STYLE}">{"<br>".join(_render_footer_html(block) for block in footer)}</p>'
+        footer_html = "<br>".join(_render_footer_html(block) for block in footer)
+        html += f'<hr><p style="{_FOOTER_STYLE}">{footer_html}</p>'
     return OutgoingEmail(
         to=to,
         subject=truncate_line(subject, 150),

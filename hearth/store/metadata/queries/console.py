@@ -93,7 +93,8 @@ class ConsoleQueries(BaseQueries):
         columns = [*(f"i.{column}" for column in INVITES.columns), "g.name", "c.name"]
         source = (
             "FROM invites i JOIN guilds g ON g.id = i.guild_id"
-            f" JOIN channels c ON c.id = i.channel_id WHERE {condition} AND NOT {is_hidden_sql('c.id')}"
+            f" JOIN channels c ON c.id = i.channel_id WHERE {condition}"
+            f" AND NOT {is_hidden_sql('c.id')}"
             " AND (i.max_uses = 0 OR i.uses < i.max_uses)"
             " AND (i.max_age_s = 0 OR i.max_age_s > (? - i.created_at_ms) / 1000)"
             " ORDER BY i.created_at_ms DESC, i.code LIMIT ? OFFSET ?"

@@ -191,7 +191,7 @@ async def test_wrong_id_tokens_are_rejected(
         ({"aud": "other"}, None, "another client"),
         ({"aud": ["hearth", "other"]}, None, "another client"),
         ({"azp": "other"}, None, "another client"),
-        ({"nonce": "other"}, None, "another log-in"),
+        ({"nonce": "other"}, None, "another login"),
         ({"exp": int(time.time()) - 3600}, None, "not valid now"),
         ({"sub": "a\0b"}, None, "invalid subject"),
         ({"sub": 7}, None, "malformed"),
