@@ -1,4 +1,4 @@
-"""Emojis of applications, which their bots can use everywhere (reference, "Emoji resource")."""
+"""Application emojis, which a bot can use in any guild (Discord reference, "Emoji resource")."""
 
 from msgspec import UNSET
 from msgspec.structs import replace
@@ -20,14 +20,13 @@ from hearth.core.operations import operation
 PATH = "/applications/{application_id}/emojis"
 
 MAX_APPLICATION_EMOJIS = 2000
-"""Maximum emojis of an application."""
 
 
 @operation("GET", PATH)
 async def list_application_emojis(
     scope: ApplicationScope, application_id: int
 ) -> ApplicationEmojis:
-    """Return the emojis of an application, the oldest first."""
+    """List an application's emojis, oldest first."""
     emojis = await scope.runtime.metadata.list_application_emojis(application_id)
     return ApplicationEmojis(await _serialize_emojis(scope, *emojis))
 
@@ -36,7 +35,7 @@ async def list_application_emojis(
 async def get_application_emoji(
     scope: ApplicationScope, application_id: int, emoji_id: int
 ) -> EmojiObject:
-    """Return one emoji of an application."""
+    """Get an application emoji."""
     return (await _serialize_emojis(scope, await _get_emoji(scope, emoji_id)))[0]
 
 
@@ -68,7 +67,7 @@ async def create_application_emoji(
 async def update_application_emoji(
     scope: ApplicationScope, application_id: int, emoji_id: int, body: ApplicationEmojiPatch
 ) -> EmojiObject:
-    """Rename an emoji of an application."""
+    """Rename an application emoji."""
     emoji = await _get_emoji(scope, emoji_id)
     if body.name is not UNSET and body.name != emoji.name:
         _require_unique_name(
@@ -83,7 +82,7 @@ async def update_application_emoji(
 async def delete_application_emoji(
     scope: ApplicationScope, application_id: int, emoji_id: int
 ) -> None:
-    """Delete an emoji of an application and its image. Messages keep its name."""
+    """Delete an application emoji and its image. Existing messages keep its name."""
     await scope.runtime.write(
         [], [await _get_emoji(scope, emoji_id), _build_asset(scope, emoji_id)]
     )
@@ -99,7 +98,7 @@ async def _get_emoji(scope: ApplicationScope, emoji_id: int) -> ApplicationEmoji
 def _build_asset(
     scope: ApplicationScope, emoji_id: int, blob: bytes = b"", type: str = ""
 ) -> Asset:
-    """Return the image of an emoji. It belongs to the bot, and is deleted with the bot."""
+    """Return the emoji's asset row. The bot owns it, so it is deleted with the bot."""
     bot_id = scope.application.bot_id
     return Asset(path=f"emojis/{emoji_id}", hash=None, blob=blob, type=type, user_id=bot_id)
 

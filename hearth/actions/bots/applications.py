@@ -1,4 +1,4 @@
-"""The application object: its bot and its owner read and change it."""
+"""Reads and updates an application on behalf of its bot or its owner."""
 
 import secrets
 from contextlib import suppress
@@ -21,15 +21,14 @@ from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import BotScope, Scope, SystemUserScope
 
 UPDATE_RATE = Rate(30, per=60)
-"""Rate limit for changes of an application."""
 
 _OWNER_ONLY_FIELDS = ("name", "bot_public", "bot_require_code_grant", "redirect_uris")
-"""Fields that a bot cannot change. A leaked token must not redirect people's logins."""
+"""Fields that a bot cannot change. A leaked token must not redirect users' logins."""
 
 
 def with_new_key_pair(runtime: Runtime, application: Application) -> Application:
-    """Return the application with a new Ed25519 key pair, whose private key is sealed."""
-    # Imported here because few processes need it, and the import takes 90 ms.
+    """Return the application with a new Ed25519 key pair, whose private key is encrypted."""
+    # Imported lazily because few processes need it, and the import takes 90 ms.
     from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
     private_key = Ed25519PrivateKey.generate()
@@ -44,14 +43,14 @@ def with_new_key_pair(runtime: Runtime, application: Application) -> Application
 
 @operation(name="make_application_keys", commits=True)
 async def make_application_keys(scope: SystemUserScope) -> None:
-    """Create the keys of a bot's application if an older version created it without keys."""
+    """Generate the key pair for an application that an older version created without one."""
     application = await scope.runtime.metadata.bot_application(int(scope.params["user_id"]))
     if application is not None and application.public_key is None:
         await scope.runtime.save([with_new_key_pair(scope.runtime, application)])
 
 
 async def serialize_application(runtime: Runtime, application: Application) -> ApplicationObject:
-    """Return an application as its bot or its owner sees it."""
+    """Serialize an application for its bot or its owner."""
     bot_id = application.bot_id
     await runtime.load_users([bot_id, application.owner_id])
     guilds = await runtime.metadata.user_guild_ids(bot_id)
@@ -60,7 +59,10 @@ async def serialize_application(runtime: Runtime, application: Application) -> A
 
 
 async def ensure_key_pair(runtime: Runtime, application: Application) -> Application:
-    """Return the application with its keys. The caller must not hold the lock of its aggregate."""
+    """Return the application, generating its key pair if needed.
+
+    The caller must not hold the lock on the application's aggregate.
+    """
     if application.public_key is not None:
         return application
     with suppress(ApiError):  # A full disk must not keep a bot from logging in.
@@ -102,7 +104,7 @@ async def get_application(scope: ApplicationScope, application_id: int) -> Appli
     "PATCH", "/applications/@me", commits=True, rate=UPDATE_RATE, body_bytes=IMAGE_BODY_BYTES
 )
 async def update_my_application(scope: BotScope, body: ApplicationPatch) -> ApplicationObject:
-    """Change the calling bot's application."""
+    """Update the calling bot's application."""
     return await _update(scope, await _get_own_application(scope), body)
 
 
@@ -116,7 +118,7 @@ async def update_my_application(scope: BotScope, body: ApplicationPatch) -> Appl
 async def update_application(
     scope: ApplicationScope, application_id: int, body: ApplicationPatch
 ) -> ApplicationObject:
-    """Change an application. A new interactions endpoint is tested before it is saved."""
+    """Update an application. A new interactions endpoint is verified before it is saved."""
     return await _update(scope, scope.application, body)
 
 

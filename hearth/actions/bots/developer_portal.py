@@ -1,4 +1,4 @@
-"""Operations of people who own applications: create and delete them, and reset their secrets."""
+"""Operations for application owners: create and delete applications, and reset their secrets."""
 
 import secrets
 
@@ -43,13 +43,13 @@ from hearth.runtime.scopes import HumanScope, SystemUserScope
 PATH = "/applications/{application_id}"
 
 CREATE_RATE = Rate(20, per=3600)
-"""Rate limit for new applications. Each deleted bot leaves a user without a name behind."""
+"""Rate limit for new applications. Every deleted bot leaves an anonymized user row behind."""
 
 
 async def create_application_with_bot(
     runtime: Runtime, owner_id: int, name: str, *, flags: int = 0, by_operator: bool = False
 ) -> Application:
-    """Create an application and its bot, which has no token yet. Refuse a name as `username`."""
+    """Create an application and its bot, without a token. Name errors refer to `username`."""
     username = usernames.normalize_username(name)
     problem = usernames.bot_name_problem(username, by_operator=by_operator)
     if problem is not None:
@@ -71,7 +71,7 @@ async def create_application_with_bot(
 
 @operation("GET", "/applications")
 async def list_applications(scope: HumanScope) -> list[ApplicationObject]:
-    """Return the applications that the caller owns, the oldest first."""
+    """Return the applications that the caller owns, oldest first."""
     runtime = scope.runtime
     results: list[ApplicationObject] = []
     for application in await runtime.metadata.owned_applications(scope.caller.user_id):
@@ -102,7 +102,7 @@ async def create_application(scope: HumanScope, body: ApplicationCreate) -> Appl
         raise ApiError(APPLICATIONS_CLOSED)
     if len(await runtime.metadata.owned_applications(me)) >= allowance.most:
         raise ApiError(MAX_APPLICATIONS)
-    await require_active_session(scope)  # The account can have been deleted while this call waited.
+    await require_active_session(scope)  # The account may have been deleted while this call waited.
     try:
         application = await create_application_with_bot(runtime, me, body.name)
     except ApiError as exc:
@@ -117,7 +117,7 @@ async def create_application(scope: HumanScope, body: ApplicationCreate) -> Appl
 async def delete_application(
     scope: ApplicationOwnerScope, application_id: int, body: PasswordForm
 ) -> None:
-    """Delete an application and its bot. The bot's messages stay, without a name."""
+    """Delete an application and its bot. The bot's messages remain, anonymized."""
     await reauthenticate(scope, body.password)
     await dispatch(
         scope.runtime, OPERATIONS["erase_user"], SYSTEM, {"user_id": scope.application.bot_id}
@@ -128,7 +128,7 @@ async def delete_application(
 async def update_application_bot(
     scope: ApplicationOwnerScope, application_id: int, body: BotPatch
 ) -> UserObject:
-    """Change the username or image of an application's bot."""
+    """Update the username or avatar of an application's bot."""
     bot = Principal(kind="bot", user_id=scope.application.bot_id)
     patch = MyUserPatch(username=body.username, avatar=body.avatar)
     await dispatch(scope.runtime, OPERATIONS["update_my_user"], bot, {}, patch)
@@ -139,13 +139,13 @@ async def update_application_bot(
 async def reset_application_token(
     scope: ApplicationOwnerScope, application_id: int, body: PasswordForm
 ) -> BotTokenObject:
-    """Replace all tokens of an application's bot by a new one, and close its connections."""
+    """Replace all of a bot's tokens with a new one, and close its connections."""
     await reauthenticate(scope, body.password)
     return await rotate_bot_token(scope.runtime, scope.application.bot_id)
 
 
 async def rotate_bot_token(runtime: Runtime, bot_id: int) -> BotTokenObject:
-    """Replace all tokens of a bot by a new one; refuse a bot that is suspended or deleted."""
+    """Replace all of a bot's tokens with a new one. Fails if the bot is suspended or deleted."""
     return (
         await dispatch(runtime, OPERATIONS["replace_tokens"], SYSTEM, {"user_id": bot_id})
     ).value
@@ -153,7 +153,7 @@ async def rotate_bot_token(runtime: Runtime, bot_id: int) -> BotTokenObject:
 
 @operation(name="replace_tokens", commits=True)
 async def replace_tokens(scope: SystemUserScope) -> BotTokenObject:
-    """Replace the tokens of a bot in one commit, under the lock of the bot's aggregate."""
+    """Replace a bot's tokens atomically, under its aggregate lock."""
     runtime, bot_id = scope.runtime, int(scope.params["user_id"])
     account = await runtime.metadata.account(bot_id)
     if account is not None and account.disabled != ACTIVE:
@@ -168,7 +168,7 @@ async def replace_tokens(scope: SystemUserScope) -> BotTokenObject:
 async def reset_application_secret(
     scope: ApplicationOwnerScope, application_id: int, body: PasswordForm
 ) -> ClientSecretObject:
-    """Replace the client secret. Tokens that people have granted stay valid."""
+    """Replace the client secret. Tokens that users have granted stay valid."""
     await reauthenticate(scope, body.password)
     secret = secrets.token_urlsafe(24)
     after = replace(scope.application, secret_hash=hash_client_secret(secret))

@@ -1,5 +1,6 @@
-"""The request log: each process notes refusals, and the owner of the bot's aggregate stores
-them.
+"""The request log, which shows developers why their bot's requests failed.
+
+Every process buffers entries, and the leader stores them.
 """
 
 import asyncio
@@ -31,13 +32,13 @@ from hearth.runtime.scopes import SystemUserScope
 PATH = "/applications/{application_id}/request-log"
 
 FLUSH_DELAY_S = 1.0
-"""Seconds for which a process gathers the refusals of an application before it stores them."""
+"""How long a process buffers an application's entries before storing them."""
 
 MAX_TEXT_LENGTH = 300
 """Maximum length of each text in an entry."""
 
 MAX_DETAILS = 10
-"""Maximum wrong fields or missing permissions in an entry."""
+"""Maximum number of invalid fields or missing permissions listed per entry."""
 
 REVOKED_TOKEN_HINT = (
     "The bot uses a token that was reset or revoked. Give it the current token,"  # noqa: S105
@@ -53,13 +54,13 @@ _MISSING_PERMISSION_HINT = (
 )
 
 _QUOTED = re.compile(r'".*"', re.DOTALL)
-"""The value that the message about a wrong field repeats. It can be something that people wrote."""
+"""The value echoed in a validation error, which may be user content."""
 
 _TOKEN = re.compile(r"([\w-]{2,27})\.[\w-]+\.[\w-]+", re.ASCII)
 
 
 class RequestLogBatch(Struct):
-    """Refusals that one process has gathered."""
+    """The entries that one process has buffered."""
 
     refusals: tuple[RequestLogEntry, ...]
 
@@ -76,10 +77,10 @@ def log_failure(
     status: int = 0,
     details: Sequence[str] = (),
 ) -> None:
-    """Add an entry to an application's request log, from any process, without waiting.
+    """Add an entry to an application's request log. Works in any process and does not block.
 
-    A bot has the ID of its application. `RequestLogEntry` explains the arguments. No text may hold
-    a token or something that a member wrote.
+    A bot's ID is also its application ID. See `RequestLogEntry` for the arguments. Never pass
+    tokens or user content.
     """
     entry = RequestLogEntry(
         source=source,
@@ -106,7 +107,7 @@ def log_api_error(
     *,
     if_unauthorized: str = REVOKED_TOKEN_HINT,
 ) -> None:
-    """Add a refused call to an application's request log. The last argument is a remedy."""
+    """Log a rejected request. `if_unauthorized` is the remedy to show for a 401."""
     error = exc.error
     details = [
         *permissions.permission_names(exc.missing_permissions),
@@ -137,7 +138,7 @@ def log_api_error(
 
 
 def _format_field_errors(errors: Mapping[str, Any], path: tuple[str, ...] = ()) -> Iterator[str]:
-    """Yield a line for each wrong field of a form, without its value."""
+    """Yield one line per invalid field, without the submitted value."""
     for key, inner in errors.items():
         if key != "_errors":
             yield from _format_field_errors(inner, (*path, key))
@@ -148,7 +149,7 @@ def _format_field_errors(errors: Mapping[str, Any], path: tuple[str, ...] = ()) 
 
 
 def _sanitize(text: str) -> str:
-    """Return a text that every database can store."""
+    """Truncate text and replace characters that a database could reject."""
     return text[:MAX_TEXT_LENGTH].encode(errors="replace").decode().replace("\0", "?")
 
 
@@ -158,7 +159,7 @@ def _start_flush(runtime: Runtime, application_id: int) -> None:
 
 
 async def _flush(runtime: Runtime, application_id: int) -> None:
-    """Store what this process has noted for an application. If storage fails, it is dropped."""
+    """Store this process's buffered entries for an application, or drop them if storage fails."""
     entries = runtime.applications.pending_log_entries.pop(application_id, ())
     if entries:
         with suppress(ApiError):
@@ -170,7 +171,7 @@ async def _flush(runtime: Runtime, application_id: int) -> None:
 
 @operation(name="store_refusals", commits=True)
 async def append_request_log(scope: SystemUserScope, body: RequestLogBatch) -> None:
-    """Add refusals to a request log, under the lock of the bot's aggregate."""
+    """Append entries to a request log, under the bot's aggregate lock."""
     runtime, application_id = scope.runtime, int(scope.params["user_id"])
     log = await runtime.metadata.get_request_log(application_id)
     entries = merge_log_entries([*body.refusals, *(log.refusals if log else ())])
@@ -179,7 +180,7 @@ async def append_request_log(scope: SystemUserScope, body: RequestLogBatch) -> N
 
 @operation("GET", PATH)
 async def get_request_log(scope: ApplicationScope, application_id: int) -> list[RequestLogEntry]:
-    """Return the last 100 refusals of an application, the newest first."""
+    """List an application's last 100 failed requests, newest first."""
     log = await scope.runtime.metadata.get_request_log(application_id)
     pending = scope.runtime.applications.pending_log_entries.get(application_id, ())
     return list(merge_log_entries([*pending, *(log.refusals if log else ())]))
@@ -187,15 +188,15 @@ async def get_request_log(scope: ApplicationScope, application_id: int) -> list[
 
 @operation("DELETE", PATH, commits=True)
 async def clear_request_log(scope: ApplicationScope, application_id: int) -> None:
-    """Delete all entries of an application's request log."""
+    """Clear an application's request log."""
     scope.runtime.applications.pending_log_entries.pop(application_id, None)
     await scope.runtime.write([], [RequestLog(application_id=application_id)])
 
 
 async def find_application_by_token(runtime: Runtime, token: str) -> int | None:
-    """Return the ID of the application whose bot has this token, or had it before a reset.
+    """Return the application ID for a current or revoked bot token.
 
-    Guessed tokens give None, so strangers cannot write into a request log.
+    Guessed tokens return None, so outsiders cannot write to a request log.
     """
     caller = await runtime.tokens.authenticate(token)
     if caller is None:
@@ -204,7 +205,7 @@ async def find_application_by_token(runtime: Runtime, token: str) -> int | None:
 
 
 async def find_application_by_revoked_token(runtime: Runtime, token: str) -> int | None:
-    """Return the ID of the application whose bot had this token until somebody ended it."""
+    """Return the application ID for a bot token that has been revoked."""
     parts = _TOKEN.fullmatch(token.removeprefix("Bot ").strip())
     if parts is None:
         return None

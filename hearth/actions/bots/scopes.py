@@ -1,4 +1,4 @@
-"""Scopes of the calls that concern one application."""
+"""Scopes for operations on a single application."""
 
 from hearth.core.errors import (
     MISSING_ACCESS,
@@ -25,7 +25,7 @@ def can_manage_application(caller: Principal, application: Application) -> bool:
 
 
 class ApplicationScope(Scope):
-    """For the bot and the owner of the application `application_id`. The aggregate is the bot's."""
+    """Admits the bot and the owner of `application_id`. Runs in the bot's aggregate."""
 
     @classmethod
     async def locate(cls, runtime: Runtime, caller: Principal, params: Params) -> int:
@@ -42,7 +42,7 @@ class ApplicationScope(Scope):
 
     @property
     def application(self) -> Application:
-        """The application as it is now. Raises 10002 if it was deleted meanwhile."""
+        """The current application. Raises 10002 if it has since been deleted."""
         application = self.runtime.applications.get(int(self.params["application_id"]))
         if application is None:
             raise ApiError(UNKNOWN_APPLICATION)
@@ -50,7 +50,7 @@ class ApplicationScope(Scope):
 
 
 class ApplicationOwnerScope(ApplicationScope):
-    """For the person who owns the application `application_id`. The aggregate is the bot's."""
+    """Admits only the owner of `application_id`. Runs in the bot's aggregate."""
 
     def authorize(self) -> None:
         super().authorize()

@@ -1,6 +1,6 @@
-"""The operator's operations that the console offers, and those that it leaves out.
+"""The allowlist of operator operations that the console may call.
 
-The console refuses every operation that `ALLOWED_OPERATIONS` does not name.
+The console rejects every operation that is not in `ALLOWED_OPERATIONS`.
 """
 
 from collections.abc import Callable, Mapping
@@ -15,29 +15,29 @@ Summary = str | Mapping[str, str] | Callable[[Any], str]
 
 
 class ConsolePolicy(Struct, frozen=True):
-    """How the console runs an operation. With a `summary`, the call needs a proof and is logged."""
+    """How the console runs an operation. A `summary` makes it logged and require a proof."""
 
     summary: Summary | None = None
     options: Mapping[str, str] = {}
 
 
 READ_ONLY = ConsolePolicy()
-"""An operation that changes nothing. If it shows messages, it must write the log itself."""
+"""The policy for read-only operations. Those that reveal messages must log that themselves."""
 
 
 def audited(summary: Summary, options: Mapping[str, str] | None = None) -> ConsolePolicy:
-    """Return the offer of an operation that needs a proof, and an entry in the operator log.
+    """Return the policy for an operation that requires a proof and an operator log entry.
 
-    `summary` is a template with fields of the request, a template for each `step`, or a function of
-    the request. It must name no secret. In a template, `{user}`, `{owner}` and `{author}` become
-    the person, and `{guild}`, `{channel}`, `{role}`, `{emoji}` and `{sticker}` become names.
-    `options` has words for fields that are set.
+    `summary` is a template over the request's fields, a template per `step`, or a function of the
+    request. It must not include secrets. In a template, `{user}`, `{owner}` and `{author}` become
+    mentions, and `{guild}`, `{channel}`, `{role}`, `{emoji}` and `{sticker}` become names.
+    `options` maps fields to labels that are appended when the field is set.
     """
     return ConsolePolicy(summary, options or {})
 
 
 ALLOWED_OPERATIONS: dict[str, ConsolePolicy] = {
-    # People and bots
+    # Users and bots
     "find_accounts": READ_ONLY,
     "list_users": READ_ONLY,
     "list_bots": READ_ONLY,
@@ -64,7 +64,7 @@ ALLOWED_OPERATIONS: dict[str, ConsolePolicy] = {
     "create_claim_link": audited("Create a link for a new operator"),
     "add_operator": audited("Make {user} an operator"),
     "remove_operator": audited("Remove {user} from the operators"),
-    # Communities
+    # Guilds
     "find_guild": READ_ONLY,
     "find_guilds": READ_ONLY,
     "find_invites": READ_ONLY,
@@ -160,4 +160,4 @@ EXCLUDED_OPERATIONS: dict[str, str] = {
     "send_backup": "takes long; `start_task` does the same",
     "create_backup": "writes all data to any directory; the console makes scheduled backups",
 }
-"""Why the other operations of the operator are not in the console."""
+"""The remaining operator operations, each with the reason it is excluded."""

@@ -1,4 +1,4 @@
-"""The console's operations on guilds: searches over all of them, members, messages and reports."""
+"""Console operations for guilds: server-wide search, members, messages and reports."""
 
 from typing import Annotated
 
@@ -37,7 +37,7 @@ from hearth.runtime.scopes import OperatorScope
 
 
 class ConsoleSearchForm(Struct):
-    """A page of a search: up to `limit` results behind the first `skip`."""
+    """Search pagination: up to `limit` results after the first `skip`."""
 
     query: Annotated[str, Meta(max_length=100)] = ""
     skip: Annotated[int, Meta(ge=0, le=10**9)] = 0
@@ -45,7 +45,7 @@ class ConsoleSearchForm(Struct):
 
 
 class GuildSearchForm(ConsoleSearchForm):
-    """A page of guilds: the newest first, or with `by_size` the most bytes of files first."""
+    """A guild search, newest first. With `by_size`, sorted by file storage, largest first."""
 
     by_size: bool = False
 
@@ -63,13 +63,13 @@ class GuildSearchResult(Struct):
 
 
 class InviteSearchForm(ConsoleSearchForm):
-    """A page of the invites of one guild, or of all."""
+    """An invite search within one guild or across all guilds."""
 
     guild_id: Snowflake | None = None
 
 
 class InviteRow(Struct, kw_only=True):
-    """An invite in the list of the whole server. A `max_uses` of 0 means no limit."""
+    """An invite in the server-wide list. A `max_uses` of 0 means unlimited."""
 
     code: str
     guild_id: str
@@ -82,7 +82,7 @@ class InviteRow(Struct, kw_only=True):
 
 
 class InviteSearchResult(Struct):
-    """Invites, the newest first."""
+    """Invites, newest first."""
 
     invites: list[InviteRow]
 
@@ -100,7 +100,7 @@ class GuildReport(ReportObject, gc=False, kw_only=True):
 
 
 class ReportListResult(Struct):
-    """Reports, the newest first."""
+    """Reports, newest first."""
 
     reports: list[GuildReport]
 
@@ -153,7 +153,7 @@ def _invite_row(runtime: Runtime, row: InviteSearchRow) -> InviteRow:
 
 @operation(name="add_member")
 async def add_member(scope: OperatorScope, body: MemberAdd) -> None:
-    """Add a person or bot to a guild. Members stay as they are."""
+    """Add a user or bot to a guild. Does nothing for existing members."""
     runtime = scope.runtime
     guild_id, user = await find_guild_id(runtime, body.guild), await find_user(runtime, body.user)
     await require_existing(runtime, user.id)
@@ -181,9 +181,9 @@ async def read_guild_messages(scope: OperatorScope, body: ReadMessagesForm) -> A
 
 @operation(name="list_reports_as_operator")
 async def list_reports_as_operator(scope: OperatorScope, body: QueueQuery) -> ReportListResult:
-    """List the open or decided reports of the whole server, except those about the caller.
+    """List open or decided reports across the server, except those about the caller.
 
-    The operator log records it first if the reports quote messages.
+    If the reports quote messages, the access is recorded in the operator log first.
     """
     runtime, metadata = scope.runtime, scope.runtime.metadata
     before = MAX_ID if body.before is None else body.before
@@ -207,7 +207,7 @@ async def list_reports_as_operator(scope: OperatorScope, body: QueueQuery) -> Re
 
 @operation(name="decide_report_as_operator")
 async def decide_report_as_operator(scope: OperatorScope, body: OperatorReportDecision) -> None:
-    """Close a report in the place of the guild's moderators, unless it is about the caller."""
+    """Close a report on behalf of the guild's moderators, unless it is about the caller."""
     report = await scope.runtime.metadata.get_report(body.report)
     if report is None or report.user_id == get_operator_id(scope):
         raise ApiError(UNKNOWN_CASE)

@@ -1,7 +1,7 @@
-"""The import folder in the console: its exports, and uploads in pieces.
+"""Console operations for the import folder: listing exports and chunked uploads.
 
-The pieces travel to the owner process like any other call. The folder is therefore on the machine
-that runs the imports, whichever worker or node the browser has reached.
+Chunks are forwarded to the leader like any other call, so files land on the machine that runs
+imports, whichever worker or node the browser reached.
 """
 
 from pathlib import PurePath
@@ -39,7 +39,7 @@ from hearth.core.serialization import timestamp
 from hearth.runtime.scopes import OperatorScope, Scope
 
 _IN_USE_STATES = frozenset({ImportStatus.CHECKING, ImportStatus.RUNNING, ImportStatus.PAUSED})
-"""The states in which an import needs its export. A stopped one may need another copy of it."""
+"""States in which an export cannot be deleted. A stopped import may need it replaced."""
 
 
 @operation(name="list_import_files")
@@ -66,7 +66,7 @@ async def list_import_files(scope: OperatorScope) -> ImportFileList:
 
 @operation(name="begin_import_upload")
 async def begin_import_upload(scope: OperatorScope, body: ImportUploadForm) -> ImportUploadObject:
-    """Start the upload of an export, or return how far its earlier upload has come."""
+    """Start uploading an export, or return the progress of an earlier attempt."""
     try:
         return _upload_object(
             await _get_import_folder(scope).begin_upload(body.name, body.size, body.fingerprint)
@@ -81,10 +81,10 @@ async def begin_import_upload(scope: OperatorScope, body: ImportUploadForm) -> I
 async def put_import_piece(
     scope: ConsoleScope, upload: str, body: ImportChunk, query: ImportChunkQuery
 ) -> ImportUploadObject:
-    """Add a piece to an upload that an operator has begun in the console.
+    """Append a chunk to an upload that was started in the console.
 
-    Send the bytes as `application/octet-stream`. A piece that does not start at `received` is
-    ignored, so repeating a request does no harm. Only the start of an upload needs a proof.
+    Send the bytes as `application/octet-stream`. A chunk that does not start at `received` is
+    ignored, so retries are safe. Only starting an upload requires a proof.
     """
     try:
         entry = await _get_import_folder(scope).append(

@@ -1,4 +1,4 @@
-"""The words with which the operator log describes a change in the console."""
+"""Builds the operator log summaries for changes made in the console."""
 
 import string
 from collections.abc import Mapping
@@ -13,11 +13,10 @@ from hearth.core.notifications.email.templates import truncate_line
 from hearth.runtime.runtime import Runtime
 
 MAX_FIELD_LENGTH = 100
-"""Maximum length of one field of a request in its summary."""
 
 
 async def summarize_request(runtime: Runtime, policy: ConsolePolicy, form: Any) -> str:
-    """Return the summary of a request. An unknown person or guild refuses the request."""
+    """Return a request's log summary. Raises if it refers to an unknown user or guild."""
     if callable(policy.summary):
         return sanitize_log_text(policy.summary(form), 10 * MAX_FIELD_LENGTH)
     template = policy.summary or ""
@@ -30,7 +29,7 @@ async def summarize_request(runtime: Runtime, policy: ConsolePolicy, form: Any) 
 
 
 async def _format_field(runtime: Runtime, form: Any, name: str) -> str:
-    """Return a field of a request in words, with names in place of IDs."""
+    """Format a request field, replacing IDs with names."""
     text = str(value := getattr(form, name))
     if value is None:
         return "none"
@@ -59,13 +58,13 @@ async def _format_field(runtime: Runtime, form: Any, name: str) -> str:
 
 
 async def _format_import(runtime: Runtime, import_id: int) -> str:
-    """Return the ID of an import, and the name of its community once the check has found it."""
+    """Return an import's ID, plus its guild name once the preflight check has found it."""
     run = await runtime.metadata.get_import_run(import_id)
     return f"{import_id} of {sanitize_log_text(run.name)}" if run and run.name else str(import_id)
 
 
 async def _format_channel(runtime: Runtime, channel_id: int) -> str:
-    """Return the name of a guild's channel. Private channels and archived threads have their ID."""
+    """Return a guild channel's name, or the ID for DMs and archived threads."""
     key = await runtime.aggregate_id_of(channel_id)
     snapshot = None if key in (None, channel_id) else (await runtime.load_aggregate(key)).snapshot
     if snapshot is None or snapshot.guild is None:
@@ -76,5 +75,5 @@ async def _format_channel(runtime: Runtime, channel_id: int) -> str:
 
 
 def sanitize_log_text(text: str, limit: int = MAX_FIELD_LENGTH) -> str:
-    """Return foreign text as one line, in which nothing can pass for a person."""
+    """Flatten untrusted text to one line that cannot spoof a user mention."""
     return truncate_line(text, limit).replace("<@", "< @")

@@ -1,4 +1,4 @@
-"""The door of the console: it runs the operator's operations for people who are operators."""
+"""The console's HTTP routes, which run operator operations for logged-in operators."""
 
 from contextlib import suppress
 from typing import Any
@@ -35,9 +35,9 @@ from hearth.runtime.runtime import Runtime
 
 @wire_name("ConsoleProofAsked")
 class ConsoleProofForm(Struct):
-    """A code of the second factor. Accounts without a second factor give their password.
+    """An MFA code, or the password for accounts without MFA.
 
-    The proof of a passkey or a provider can stand in place of the password.
+    A proof from a passkey or SSO provider can replace the password.
     """
 
     password: CurrentPassword | None = None
@@ -45,13 +45,13 @@ class ConsoleProofForm(Struct):
 
 
 class ConsoleCall(Struct):
-    """The request of an operation. Its fields depend on the operation."""
+    """An operation's arguments."""
 
     arguments: dict[str, Any] = {}
 
     def __post_init__(self) -> None:
         try:
-            msgspec.msgpack.encode(self.arguments)  # The call may travel to another process.
+            msgspec.msgpack.encode(self.arguments)  # The call may be forwarded to another process.
         except (OverflowError, RecursionError):
             raise invalid_form((("arguments",), "BASE_TYPE_INVALID", "Too large.")) from None
 
@@ -65,9 +65,9 @@ class ConsoleResponse(Struct):
 
 @operation("POST", "/console/proof", commits=True, rate=Rate(10, per=60))
 async def create_console_proof(scope: ConsoleProofScope, body: ConsoleProofForm) -> ProofObject:
-    """Return a proof with which an operator's session can make changes for five minutes.
+    """Reauthenticate, and return a proof that allows console changes for five minutes.
 
-    Send it in the header `X-Hearth-Proof`.
+    Send it in the `X-Hearth-Proof` header.
     """
     runtime, me = scope.runtime, scope.caller.user_id
     if await runtime.metadata.second_factor(me) is None:
@@ -83,16 +83,16 @@ async def create_console_proof(scope: ConsoleProofScope, body: ConsoleProofForm)
 
 @operation("POST", "/console/calls/{name}", rate=Rate(200, per=10))
 async def call_in_console(scope: ConsoleScope, name: str, body: ConsoleCall) -> ConsoleResponse:
-    """Run an operation of the operator's console. Only operators of the server can.
+    """Run a console operation. Only server operators can call this.
 
-    A change needs the header `X-Hearth-Proof`, and is written to the operator log first. The
-    operations serve the web client, and can differ in the next version.
+    Changes require the `X-Hearth-Proof` header and are written to the operator log first. These
+    operations serve the web client and may change between versions.
     """
     runtime = scope.runtime
     policy = ALLOWED_OPERATIONS.get(name)
     if policy is None:
         raise ApiError(NOT_IN_CONSOLE)
-    # The request can have taken long to arrive.
+    # Access may have been revoked while the request body was arriving.
     await require_active_session(scope)
     await require_operator(runtime, scope.caller)
     if policy.summary is not None:

@@ -1,4 +1,4 @@
-"""The scopes of the console's routes: only active operators enter, and changes need a proof."""
+"""Console scopes: only active operators are admitted, and changes require reauthentication."""
 
 from hearth.actions.users.auth import tickets
 from hearth.core.errors import (
@@ -17,7 +17,7 @@ from hearth.runtime.scopes import Params, Scope
 
 
 async def require_operator(runtime: Runtime, caller: Principal) -> None:
-    """Refuse everybody but an operator's own session. Reads the account anew for each call."""
+    """Require an operator's own session. The account is reloaded on every call."""
     if caller.kind == "bot":
         raise ApiError(USERS_ONLY)
     if caller.kind != "user" or caller.bearer is not None:
@@ -30,8 +30,9 @@ async def require_operator(runtime: Runtime, caller: Principal) -> None:
 
 
 def _proof_purpose(caller: Principal) -> str:
-    """Return the use of a session's proofs. Proofs for the account's own settings do not count,
-    because they can be had without the second factor.
+    """Return the key purpose that binds a console proof to a session.
+
+    Proofs for account settings are not accepted, because they can be obtained without MFA.
     """
     return f"console {caller.user_id} {caller.token.hex()}"
 
@@ -43,7 +44,7 @@ def issue_console_proof(scope: Scope) -> ProofObject:
 
 
 def require_proof(runtime: Runtime, caller: Principal, params: Params) -> None:
-    """Refuse a call unless its header `X-Hearth-Proof` has a valid proof of its session."""
+    """Require a valid proof for this session in the `X-Hearth-Proof` header."""
     if (
         tickets.read(runtime, _proof_purpose(caller), str(params.get("proof", "")), bool)
         is not True
@@ -52,7 +53,7 @@ def require_proof(runtime: Runtime, caller: Principal, params: Params) -> None:
 
 
 class ConsoleScope(Scope):
-    """For operators in the console. It has no aggregate."""
+    """Admits operators. Has no aggregate."""
 
     @classmethod
     async def locate(cls, runtime: Runtime, caller: Principal, params: Params) -> int:
@@ -61,7 +62,7 @@ class ConsoleScope(Scope):
 
 
 class ConsoleProofScope(ConsoleScope):
-    """For operators who ask for a proof. The aggregate is the caller's own."""
+    """Admits operators who are reauthenticating. Runs in the caller's aggregate."""
 
     @classmethod
     async def locate(cls, runtime: Runtime, caller: Principal, params: Params) -> int:

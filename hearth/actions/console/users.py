@@ -1,4 +1,4 @@
-"""The console's operations on people and bots: a search, and new accounts without a token."""
+"""Console operations for users and bots: search, and account creation without a token."""
 
 from typing import Annotated
 
@@ -36,7 +36,7 @@ from hearth.runtime.scopes import OperatorScope
 
 
 class AccountSearchForm(Struct):
-    """A page of people or bots. `query` is a part of a name, an ID, or a confirmed address."""
+    """A user or bot search. `query` is part of a name, an ID, or a verified email address."""
 
     query: Annotated[str, Meta(max_length=254)] = ""
     bots: bool = False
@@ -46,7 +46,7 @@ class AccountSearchForm(Struct):
 
 
 class AccountRow(Struct, kw_only=True):
-    """A person or bot in the console's list. `last_seen` is a date, and bots have an `owner`."""
+    """A user or bot in the console's list. `last_seen` is a date, and bots have an `owner`."""
 
     id: str
     username: str
@@ -60,19 +60,19 @@ class AccountRow(Struct, kw_only=True):
 
 
 class AccountSearchResult(Struct):
-    """The account with exactly the name, ID or address of the query, then the newest first."""
+    """The exact match by name, ID or email address, followed by other matches, newest first."""
 
     accounts: list[AccountRow]
 
 
 class ConsoleUserCreate(Struct):
-    """The name of a new person."""
+    """The name of a new user."""
 
     username: Username
 
 
 class ConsoleUserCreated(Struct):
-    """A new account, and the link with which its person sets a password."""
+    """A new account and its password setup link."""
 
     id: str
     username: str
@@ -96,7 +96,7 @@ class DeletionBlockers(Struct):
 
 @operation(name="find_accounts")
 async def find_accounts(scope: OperatorScope, body: AccountSearchForm) -> AccountSearchResult:
-    """Search people or bots by name, ID or e-mail address."""
+    """Search users or bots by name, ID or email address."""
     runtime, text = scope.runtime, body.query.strip().removeprefix("@")
     search = AccountSearch(text=text, bots=body.bots, only=body.only, before=body.before or MAX_ID)
     exact_id = await resolve_user_id(runtime, text)
@@ -128,7 +128,7 @@ def _build_row(runtime: Runtime, account: AccountSearchRow) -> AccountRow:
 
 @operation(name="find_deletion_obstacles")
 async def find_deletion_obstacles(scope: OperatorScope, body: UserSelector) -> DeletionBlockers:
-    """Return all reasons for which `delete_user` would refuse an account."""
+    """Return all reasons for which `delete_user` would reject an account."""
     runtime, metadata = scope.runtime, scope.runtime.metadata
     user = await find_user(runtime, body.user)
     bots = [each.bot_id for each in await metadata.owned_applications(user.id)]
@@ -144,7 +144,7 @@ async def find_deletion_obstacles(scope: OperatorScope, body: UserSelector) -> D
 
 @operation(name="create_person")
 async def create_person(scope: OperatorScope, body: ConsoleUserCreate) -> ConsoleUserCreated:
-    """Create a person's account. Return a link that sets its password."""
+    """Create a user's account. Return a link that sets its password."""
     user = await provision_user(scope.runtime, body.username, None)
     await log_operator_action(scope, "create_person", user.id)
     link = await create_one_time_link(
@@ -155,7 +155,7 @@ async def create_person(scope: OperatorScope, body: ConsoleUserCreate) -> Consol
 
 @operation(name="create_bot_for")
 async def create_bot_for(scope: OperatorScope, body: AdminBotForm) -> ResolvedId:
-    """Create an application and its bot for a person, who creates the token in their settings."""
+    """Create an application and its bot for a user, who creates the token in their settings."""
     owner = await find_user(scope.runtime, body.owner)
     if owner.bot:
         raise ApiError(INVALID_ACCOUNT_TYPE)

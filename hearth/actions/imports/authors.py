@@ -1,4 +1,4 @@
-"""Gives the people of a foreign community their accounts here, for one import."""
+"""Creates local placeholder accounts for the users of an imported guild."""
 
 import asyncio
 import secrets
@@ -36,26 +36,25 @@ from hearth.core.users.models import User
 from hearth.runtime.runtime import Runtime
 
 FileFetcher = Callable[[str, int], AsyncIterator[bytes]]
-"""The method `file` of a source."""
+"""The signature of `ImportSource.read_file`."""
 
 BOT_TOKEN_PURPOSE = "bot of an origin"  # noqa: S105 - a key label, not a secret
-"""The use under which a bot's token is sealed."""
+"""The key purpose for encrypting the import bot's token."""
 
 BOT_TOKEN_TTL_MS = 90 * 24 * 3_600_000
-"""Time for which the old community's bot sends codes, in milliseconds."""
+"""How long the import bot's token is kept for sending claim codes."""
 
 MAX_CACHED_AUTHORS = 50_000
-"""Maximum authors that an import keeps in memory."""
 
 _MAX_CONCURRENT_AVATARS = 4
 _MAX_REASON_LENGTH = 512
 
 
 class AuthorMapping(NamedTuple):
-    """The local IDs of people by their foreign IDs, and the foreign IDs of those who stay out.
+    """Local user IDs by foreign ID, and the foreign IDs of excluded users.
 
-    Everybody has a local ID, because others may mention them. Leave out the messages, reactions
-    and votes of those in `excluded`.
+    Excluded users still get a local ID, because others may mention them. Skip their messages,
+    reactions and votes.
     """
 
     ids: dict[int, int]
@@ -63,7 +62,7 @@ class AuthorMapping(NamedTuple):
 
 
 def with_bot_token(runtime: Runtime, origin: ImportOrigin, token: str) -> ImportOrigin:
-    """Return an origin whose bot has this token for the next 90 days."""
+    """Return the origin with this bot token stored for the next 90 days."""
     sealed = seal(
         runtime.settings.key, BOT_TOKEN_PURPOSE, token.encode(), secrets.token_bytes(NONCE_BYTES)
     )
@@ -71,16 +70,15 @@ def with_bot_token(runtime: Runtime, origin: ImportOrigin, token: str) -> Import
 
 
 class AuthorImporter:
-    """The people of one imported guild. Every method can be repeated."""
+    """Imports the authors of one guild. All methods are idempotent."""
 
     def __init__(self, runtime: Runtime, origin: ImportOrigin, fetch: FileFetcher | None) -> None:
         self._runtime, self._origin, self._fetch = runtime, origin, fetch
         self._guild_id = origin.guild_id
         self._cache: dict[int, tuple[int, bool]] = {}
-        """By foreign ID: the local ID, and whether the person stays out."""
+        """Maps a foreign ID to the local ID and whether the user is excluded."""
         self._fetch_limit = asyncio.Semaphore(_MAX_CONCURRENT_AVATARS)
         self.failed_avatars = 0
-        """The number of profile images that could not be read."""
 
     @classmethod
     async def open(
@@ -92,9 +90,9 @@ class AuthorImporter:
         fetch: FileFetcher | None = None,
         bot_token: str | None = None,
     ) -> "AuthorImporter":
-        """Begin or continue with a guild that is stored already.
+        """Start or resume importing authors into an existing guild.
 
-        `service` is "discord", "slack" or "hearth": the one that the IDs of people belong to.
+        `service` is the origin of the user IDs: "discord", "slack" or "hearth".
         """
         async with runtime.claims.lock:
             before = await runtime.metadata.get_import_origin(guild_id)
@@ -108,9 +106,9 @@ class AuthorImporter:
         return cls(runtime, origin, fetch)
 
     async def resolve(self, users: Iterable[ForeignUser]) -> AuthorMapping:
-        """Return the local IDs of people, and create the missing accounts with their images.
+        """Map users to local IDs, creating missing accounts and copying their avatars.
 
-        Leave out the authors of webhooks' messages. A user who has only an ID gets a name later.
+        Do not pass webhook authors. A user known only by ID gets a name later.
         """
         wanted: dict[int, ForeignUser] = {}
         for user in users:
@@ -133,7 +131,7 @@ class AuthorImporter:
     async def import_members(
         self, members: Sequence[ForeignMember], role_ids: Mapping[int, int] | None = None
     ) -> None:
-        """Remember nicknames and roles. `role_ids` has the roles whose IDs were replaced."""
+        """Store nicknames and roles. `role_ids` maps role IDs that were replaced."""
 
         def local(member: ForeignMember) -> ForeignMember:
             roles = ((role_ids or {}).get(each, each) for each in member.roles[:250])
@@ -144,7 +142,7 @@ class AuthorImporter:
         )
 
     async def import_bans(self, bans: Sequence[ForeignBan]) -> None:
-        """Put authors on the guild's list of bans. A ban that was lifted here stays lifted."""
+        """Add authors to the guild's ban list. Bans lifted locally are not reapplied."""
         runtime, save = self._runtime, list[Entity]()
         stored = await self._upsert([ban.user for ban in bans])
         reasons = {stored[ban.user.id].id: ban.reason for ban in bans}
@@ -160,9 +158,9 @@ class AuthorImporter:
     async def import_access(
         self, channels: Sequence[ForeignChannel], channel_ids: Mapping[int, int] | None = None
     ) -> None:
-        """Remember the overwrites of members, and the members of private threads.
+        """Store member overwrites and private thread memberships.
 
-        `channel_ids` has the channels whose IDs were replaced.
+        `channel_ids` maps channel IDs that were replaced.
         """
         found: list[FormerAccess] = []
         for channel in channels:
@@ -188,9 +186,9 @@ class AuthorImporter:
 
     @asynccontextmanager
     async def apply_claims(self, messages: Sequence[Message]) -> AsyncGenerator[list[Message]]:
-        """Yield the messages to store: moved to those who claimed them, and without erased ones.
+        """Yield the messages to store, reassigned to claimants and without erased authors.
 
-        Leave the block once the log has stored them. A later claim then finds them.
+        Exit the block only after the log has stored them, so that a later claim finds them.
         """
         metadata = self._runtime.metadata
         async with self._runtime.claims.write_lock(self._guild_id):
@@ -210,10 +208,11 @@ class AuthorImporter:
     async def _upsert(
         self, users: Sequence[ForeignUser], members: Mapping[int, ForeignMember] | None = None
     ) -> dict[int, ImportedAuthor]:
-        """Return authors by foreign ID, after creating new ones and completing the others.
+        """Create or update authors, and return them by foreign ID.
 
-        A restore can bring an author back whose objection is newer. Such an author is returned as
-        erased. The rows stay as they are, because the restore may be meant to undo the erasure.
+        A backup restore can bring back an author who objected later. Such an author is returned as
+        erased, but the rows are left unchanged, because the restore may be meant to undo the
+        erasure.
         """
         runtime, metadata = self._runtime, self._runtime.metadata
         by_id = {user.id: user for user in users}
@@ -240,7 +239,7 @@ class AuthorImporter:
                 if id in new or author != before:
                     save.append(author)
                 if user != account:
-                    # Users that nobody has loaded stay out of the memory of every process.
+                    # Avoid pushing users that no one has loaded into every process's cache.
                     loaded = account is not None or runtime.cached_user(user.id) is not None
                     (changed if loaded else save).append(user)
             if save or changed:
@@ -252,7 +251,7 @@ class AuthorImporter:
     async def _create(
         self, hashes: Mapping[int, tuple[str, str]], states: Mapping[int, int]
     ) -> dict[int, ImportedAuthor]:
-        """Return new authors, each with a free ID and in the state that their objections demand."""
+        """Build new authors with unused IDs, in the state that their objections require."""
         if not hashes:
             return {}
         metadata, now = self._runtime.metadata, first_id(self._runtime.wall_ms())
@@ -327,14 +326,14 @@ class AuthorImporter:
 def _update_profile(
     author: ImportedAuthor, user: User | None, foreign: ForeignUser, member: ForeignMember | None
 ) -> tuple[ImportedAuthor, User]:
-    """Return an author and their user with what the source has just said about them."""
+    """Return an author and their user, updated from the source's data."""
     if author.state != PRESENT:
         return author, user or authors.build_anonymous_user(author.id, author.guild_id)
     if member is not None:
         author = replace(
             author, nick=authors.clean_display_name(member.nick), roles=tuple(member.roles)
         )
-    # The list of members has today's names. A message may have older ones.
+    # The member list has current names, while a message may have older ones.
     if user is None or (foreign.username and (member is not None or not author.username)):
         avatar = None if user is None else user.avatar
         user = authors.build_imported_user(author.id, author.guild_id, foreign, author.nick)

@@ -1,4 +1,4 @@
-"""Gives imported messages the files that an earlier run could not get."""
+"""Backfills attachments that an earlier import run could not fetch."""
 
 from collections import Counter
 from collections.abc import Sequence
@@ -41,7 +41,7 @@ def find_incomplete(runtime: Runtime, channel_id: int, foreign: ForeignMessage) 
 async def backfill_files(
     importer: GuildImporter, channel: Channel, page: Sequence[ForeignMessage]
 ) -> list[Attachment]:
-    """Add the missing files to messages that have come over before, and return these files."""
+    """Add missing files to previously imported messages, and return the added files."""
     incomplete = {
         message.id: replace(message, reactions=(), voters={}, pinned=False)
         for message in page
@@ -70,7 +70,7 @@ async def _update(
     added = [file for file in new.attachments if file.id not in old_ids]
     rows = attachment_rows(new.id, new.channel_id, stored.author_id, tuple(added))
     await runtime.write(rows)
-    # Read again and write in the same step, so that no edit or deletion is undone.
+    # Reread and write without an await in between, so no edit or deletion is overwritten.
     if stored := find_incomplete(runtime, new.channel_id, foreign):
         updated = replace(
             stored,

@@ -1,4 +1,4 @@
-"""Brings the messages of one channel into the message log, in small steps."""
+"""Imports one channel's messages into the message log in small batches."""
 
 import asyncio
 from collections.abc import Iterable, Iterator, Sequence
@@ -34,20 +34,20 @@ from hearth.core.ports.errors import StorageFullError
 from hearth.runtime.maintenance import purge_channels, unknown_channels
 
 CHECKPOINT_MESSAGES, CHECKPOINT_INTERVAL_S = 4_000, 2.0
-"""Messages and time after which the progress is stored. A crash repeats this much work."""
+"""Message count and time between checkpoints. A crash repeats at most this much work."""
 
 MAX_CLOCK_SKEW_MS = 60_000
-"""Time by which the clock of a source may be ahead of ours."""
+"""How far a source's clock may be ahead of ours."""
 
 CONVERT_BATCH_SIZE = 200
-"""Maximum messages that are converted together. Each step asks the database a few questions."""
+"""Messages converted per batch. Each batch costs a few database queries."""
 
 WRITE_BATCH_SIZE = 10
-"""Entries that the log gets before calls of clients can pass."""
+"""Log entries written before yielding to client requests."""
 
 
 class ChannelImporter:
-    """Copies one channel or thread."""
+    """Imports one channel or thread."""
 
     def __init__(
         self, importer: GuildImporter, throttle: ImportThrottle, target: ImportTarget
@@ -56,8 +56,8 @@ class ChannelImporter:
         self._job, self._runtime = importer.job, importer.runtime
         self._has_written = False
         self._newest: int | None = None
-        """The newest message that had come over before this copy began."""
-        # The progress that is not stored yet.
+        """The newest message that was already imported when this run started."""
+        # Progress since the last checkpoint.
         self._cursor = self._read = self._files = self._file_bytes = 0
         self._ids: list[int] = []
         self._gaps: list[int] = []
@@ -66,9 +66,9 @@ class ChannelImporter:
         self._saved_at = self._runtime.clock.now()
 
     async def run(self, after: int, gaps: Sequence[int]) -> None:
-        """Bring the messages above the ID `after`, and the missing files of those in `gaps`.
+        """Import messages with IDs above `after`, and backfill the files of those in `gaps`.
 
-        A channel that was deleted gets none.
+        Does nothing if the channel was deleted.
         """
         if not await self._channel_exists():
             return
@@ -77,7 +77,7 @@ class ChannelImporter:
             await self._import_pages(after)
             await self._fill_gaps([id for id in gaps if id <= after])
         except BaseException:
-            # A pause or a failure must not lose the ledger of messages that are written.
+            # Messages already written must reach the ledger, even after a pause or failure.
             with suppress(ApiError, StorageFullError):
                 await self._checkpoint()
             raise
@@ -105,7 +105,7 @@ class ChannelImporter:
         self._guild_importer.add_recurring_losses(source.take_losses())
 
     async def _fill_gaps(self, gaps: list[int]) -> None:
-        """Read again the pages with incomplete messages, which lie behind a bot's cursor."""
+        """Refetch the pages before a bot's cursor that contain incomplete messages."""
         runtime, importer = self._runtime, self._guild_importer
         while gaps and (channel := await self._get_channel()):
             page = await anext(importer.source.iter_messages(channel.id, gaps[0] - 1), None)
@@ -147,14 +147,14 @@ class ChannelImporter:
         return including.channel(self._target.id)
 
     async def _find_skipped(self, page: Sequence[ForeignMessage]) -> dict[int, str]:
-        """Return the messages that stay out, with their reasons. Those in the ledger have none."""
+        """Return the messages to skip, with reasons. Already imported ones have an empty reason."""
         runtime, channel_id = self._runtime, self._target.id
         future = first_id(runtime.wall_ms() + MAX_CLOCK_SKEW_MS)
         skipped = {each.id: "message_from_future" for each in page if each.id >= future}
         ids = [each.id for each in page if 0 < each.id < future]
         if not ids:
             return skipped
-        # Some tables and the search index know a message by its ID alone.
+        # Some tables and the search index key messages by ID alone.
         await runtime.load.yield_if_due()
         taken = await runtime.metadata.find_conflicting_message_ids(ids, channel_id)
         if runtime.search.index is not None:
@@ -194,7 +194,8 @@ class ChannelImporter:
             if page.messages:
                 await self._write(page)
             self._synthetic.update(each.id for each in new if each.synthetic)
-            if self._job.run.kind == "discord":  # Files are read from their start in each run.
+            # File sources are reread from the start on every run.
+            if self._job.run.kind == "discord":
                 self._gaps += [e.id for e in new if find_incomplete(self._runtime, channel.id, e)]
             self._cursor, self._read = cursor, self._read + len(batch)
             self._losses += losses
@@ -226,9 +227,9 @@ class ChannelImporter:
         self._file_bytes += sum(sizes)
 
     async def _append_entries(self, entries: Iterator[LogEntry], count: int) -> None:
-        """Give `count` entries to the log, a few at a time, and wait until all are stored.
+        """Append `count` entries to the log in small batches, and wait until all are durable.
 
-        On a server in use, they share the flush of the next post.
+        On a busy server, they piggyback on the flush of the next live message.
         """
         runtime, aggregate = self._runtime, await self._guild_importer.get_aggregate()
         posted: list[asyncio.Future[None]] = []
@@ -239,7 +240,7 @@ class ChannelImporter:
                     each.low_priority = len(posted) + 1 < count or runtime.load.is_busy
                     posted.append(runtime.append(aggregate, each))
         finally:
-            # The log answers in order, so one wait is enough.
+            # The log completes writes in order, so waiting for the last one is enough.
             if posted:
                 await asyncio.wait(posted[-1:])
             errors = [each.exception() for each in posted]
@@ -270,19 +271,19 @@ class ChannelImporter:
         return len(ids)
 
     async def _finish(self) -> None:
-        """Let clients load the channel again. If it was deleted meanwhile, delete the rest."""
+        """Make clients reload the channel, or purge its messages if it has been deleted."""
         runtime, channel_id = self._runtime, self._target.id
         aggregate = runtime.aggregates.get(self._guild_importer.foreign.id)
         if aggregate and aggregate.snapshot and aggregate.snapshot.channel(channel_id):
             runtime.publish(aggregate, events=[MessagesRestore(channel_id, ())])
         else:
-            with suppress(ApiError, StorageFullError):  # The next start deletes them too.
+            with suppress(ApiError, StorageFullError):  # The next startup purges them anyway.
                 if await unknown_channels(runtime, [channel_id]):
                     purge_channels(runtime, [channel_id])
 
 
 def _build_rows(page: convert_messages.ConvertedPage, messages: Sequence[Message]) -> list[Entity]:
-    """Return the rows of those messages that are written, with their final authors."""
+    """Return the SQL rows for the messages being written, with their final authors."""
     ids = {message.id for message in messages}
     rows: list[Entity] = [
         row

@@ -1,4 +1,4 @@
-"""Converts pages of foreign messages, and copies their files, stickers and webhooks' images."""
+"""Converts pages of foreign messages, and copies their files, stickers and webhook avatars."""
 
 import asyncio
 import re
@@ -54,13 +54,12 @@ from hearth.core.messages.polls.models import OpenPoll
 from hearth.core.text.markdown_writer import escape
 
 MAX_EMBEDDED_FILES = 50
-"""Maximum files that the embeds and components of one message show."""
+"""Maximum number of files in one message's embeds and components."""
 
 MAX_STICKERS = 3
-"""Maximum stickers of a message."""
 
 _MAX_FILE_TEXT_LENGTH = 1024
-"""Maximum characters in the name or the description of a file."""
+"""Maximum length of the name or the description of a file."""
 
 
 class ConvertedPage(Struct):
@@ -77,7 +76,7 @@ async def convert_page(
     page: Sequence[ForeignMessage],
     authors: AuthorResolver,
 ) -> ConvertedPage:
-    """Convert a page of a channel or thread. The same page gives the same result again."""
+    """Convert a page of messages. The result is deterministic, so retries are safe."""
     runtime, losses = converter.runtime, converter.losses
     foreign, forwards = _filter_supported(converter, channel, page)
     users = [message.author for message in foreign if not is_webhook_message(message)]
@@ -138,7 +137,7 @@ async def convert_page(
 def _filter_supported(
     converter: ImportConverter, channel: Channel, page: Sequence[ForeignMessage]
 ) -> tuple[list[ForeignMessage], dict[int, Forward | None]]:
-    """Return the messages that can be stored, and the facts of the forwards among them."""
+    """Return the importable messages, and the metadata of those that are forwards."""
     losses, supported, forwards = (
         converter.losses,
         dict[int, ForeignMessage](),
@@ -163,7 +162,7 @@ def _filter_supported(
 async def _find_thread_starters(
     converter: ImportConverter, channel: Channel, foreign: Sequence[ForeignMessage]
 ) -> set[int]:
-    """Return the messages that started a public thread of this channel. It has their ID."""
+    """Return the messages that started a public thread. Such a thread shares the message's ID."""
     if channel.is_thread:
         return set()
     found = await converter.runtime.metadata.threads(
@@ -197,7 +196,7 @@ def _build_rows(message: Message) -> list[Entity]:
 
 
 class _MediaCopier:
-    """Copies what the messages of one page refer to, under IDs that belong to nothing else."""
+    """Copies the media referenced by a page of messages, avoiding ID conflicts."""
 
     def __init__(self, converter: ImportConverter, snapshot: Snapshot, channel: Channel) -> None:
         self._converter, self._losses = converter, converter.losses
@@ -210,7 +209,7 @@ class _MediaCopier:
     async def copy_page(
         self, page: Sequence[ForeignMessage], forwards: Mapping[int, Forward | None]
     ) -> dict[int, MessageMedia]:
-        """Return the parts of messages by their IDs, after their files are stored."""
+        """Store the messages' files, and return their media by message ID."""
 
         async def copy(foreign: ForeignMessage) -> MessageMedia:
             async with self._converter.copy_limit:
@@ -254,7 +253,7 @@ class _MediaCopier:
         return parts
 
     async def _copy_emojis(self, foreign: ForeignMessage) -> None:
-        """Copy the images of emojis that the community lacks: deleted and foreign ones."""
+        """Copy images for emojis that the guild does not have: deleted and external ones."""
         converter, runtime = self._converter, self._converter.runtime
         for emoji in foreign.emojis[:MAX_EMBEDDED_FILES]:
             path, id = f"emojis/{emoji.id}", emoji.id or 0
@@ -273,7 +272,7 @@ class _MediaCopier:
     # Files
 
     async def _copy_files(self, foreign: ForeignMessage) -> dict[str, Attachment]:
-        """Return the attachments and the images of a message, by their addresses."""
+        """Copy a message's attachments and images, and return them by URL."""
         images = find_image_urls(
             [*foreign.embeds[:MAX_EMBEDS], *foreign.components[:MAX_COMPONENTS]]
         )
@@ -341,9 +340,9 @@ class _MediaCopier:
         )
 
     async def _allocate_file_id(self, message_id: int, preferred_id: int) -> int:
-        """Return `preferred_id`, or another ID if it is not free.
+        """Return `preferred_id`, or a substitute if it is taken.
 
-        An earlier try may have used it.
+        An ID that an earlier attempt used for the same message counts as free.
         """
         runtime, position = self._converter.runtime, (self._channel.id, message_id)
         id, attempts = preferred_id if 0 < preferred_id < min_future_id(runtime) else 0, count()
@@ -380,7 +379,7 @@ class _MediaCopier:
     # Webhooks
 
     async def _build_via(self, foreign: ForeignMessage) -> WebhookOrigin:
-        """Return the webhook as the author of a message, with this message's name and image."""
+        """Return the webhook author of a message, with its per-message name and avatar."""
         id, author = await self._allocate_webhook_id(foreign.webhook_id or 0), foreign.author
         name = self._losses.clean_name(author.username or author.global_name, 80, "Webhook")
         if (id, author.avatar_url) not in self._avatars:

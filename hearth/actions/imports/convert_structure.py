@@ -1,7 +1,7 @@
-"""Prepares the commits that create an imported community, or add what it lacks.
+"""Prepares the commits that create an imported guild or add missing objects to it.
 
-Each function copies images and reads SQL without a lock. It returns a `ChangeBuilder`, which builds
-the change from the snapshot while the caller holds the guild's lock.
+Each function copies images and queries SQL without a lock. It returns a `ChangeBuilder`, which
+builds the change from the snapshot while the caller holds the guild lock.
 """
 
 from collections.abc import Callable, Sequence
@@ -42,7 +42,7 @@ from hearth.runtime.runtime import Runtime
 
 
 class ImportChange(Struct):
-    """The arguments of a commit, and the foreign IDs of the objects that it brings."""
+    """The arguments for a commit, and the foreign IDs of the objects it imports."""
 
     save: list[Entity] = []
     beside: list[Entity] = []
@@ -51,19 +51,19 @@ class ImportChange(Struct):
 
 
 ChangeBuilder = Callable[[Snapshot], ImportChange]
-"""Builds a change for the guild as it is now, and counts its losses. Call it once."""
+"""Builds a change against the current snapshot and records its losses. Call it only once."""
 
 
 async def is_guild_id_taken(runtime: Runtime, guild_id: int) -> bool:
-    """Return whether no new guild can have this ID."""
+    """Return whether this ID is invalid or already in use."""
     if not 0 < guild_id < min_future_id(runtime):
         return True
     return bool(await runtime.metadata.ids_used_elsewhere(0, [guild_id]))
 
 
 async def find_conflicting_ids(runtime: Runtime, guild_id: int, ids: Sequence[int]) -> set[int]:
-    """Return those of the IDs that belong to something outside this guild."""
-    # Each process remembers the aggregate of a channel, also after the channel was deleted.
+    """Return the IDs that are already used outside this guild."""
+    # Processes cache a channel's aggregate ID even after the channel is deleted.
     deleted = {id for id in ids if runtime.cached_aggregate_id_of(id) not in (None, guild_id)}
     return deleted | await runtime.metadata.ids_used_elsewhere(guild_id, ids)
 
@@ -71,7 +71,7 @@ async def find_conflicting_ids(runtime: Runtime, guild_id: int, ids: Sequence[in
 async def predict_losses(
     runtime: Runtime, foreign: ForeignGuild, *, opened: bool = False
 ) -> list[ImportLoss]:
-    """Return what the structure of a community would lose. Nothing is stored or downloaded."""
+    """Predict the losses from importing a guild's structure, without storing or downloading."""
     losses = LossTracker()
     snapshot = (await runtime.load_aggregate(foreign.id)).snapshot if valid_id(foreign.id) else None
     if snapshot is None or snapshot.guild is None:
@@ -109,9 +109,9 @@ async def prepare_guild(
 async def prepare_structure(
     converter: ImportConverter, foreign: ForeignGuild, *, opened: bool = False
 ) -> ChangeBuilder:
-    """Prepare the roles, channels, emojis and stickers that the guild lacks.
+    """Prepare the roles, channels, emojis and stickers that the guild is missing.
 
-    With `opened`, all members see the channels whose source does not know who saw them.
+    With `opened`, channels with unknown permissions become visible to all members.
     """
     runtime, guild_id = converter.runtime, converter.guild_id
     foreign, images = await _copy_images(converter, foreign)
@@ -126,7 +126,7 @@ async def prepare_structure(
                 role = replace(role, icon=asset.hash)
             change.save.append(role)
             change.events.append(GuildRoleCreate(role))
-        # The hub tells each session about the channels that it sees.
+        # The hub sends channel events to each session according to visibility.
         channels = builder.build_channels(foreign.channels, opened=opened)
         emojis, stickers = (
             builder.build_emojis(foreign.emojis),
@@ -154,7 +154,7 @@ async def _copy_images(
 ) -> tuple[ForeignGuild, dict[str, StoredImage]]:
     """Copy the images of new objects, and return them by path.
 
-    The returned community has only those emojis and stickers whose images came over.
+    The returned guild keeps only the emojis and stickers whose images were copied.
     """
     runtime, losses = converter.runtime, converter.losses
     taken = await find_conflicting_ids(runtime, converter.guild_id, collect_ids(foreign))
@@ -170,7 +170,7 @@ async def _copy_images(
             images[path] = image
         return images.get(path)
 
-    # A trial tells which images are needed.
+    # A dry run determines which images are needed.
     trial = StructureBuilder(snapshot, taken, min_future_id(runtime), LossTracker())
     wanted = {each.id for each in trial.build_roles(foreign.roles)}
     for role in foreign.roles:
@@ -190,7 +190,8 @@ async def _copy_images(
                 replace(sticker, format_type=animated_format if image[1].animated else PNG)
             )
     for loss in trial_losses.take():
-        if loss.reason not in ("expression_unavailable", "text_cut"):  # The step counts these.
+        # The change builder counts these.
+        if loss.reason not in ("expression_unavailable", "text_cut"):
             losses.add(loss.reason, loss.subject, loss.count)
     return kept, images
 

@@ -1,4 +1,4 @@
-"""The state that the conversion of one import shares, and the copying of its files."""
+"""Shared conversion state for one import run, and file copying."""
 
 import asyncio
 from collections.abc import (
@@ -27,70 +27,70 @@ from hearth.core.ports.errors import StorageFullError
 from hearth.runtime.runtime import Runtime
 
 AuthorResolver = Callable[[Sequence[ForeignUser]], Awaitable[tuple[Mapping[int, int], Set[int]]]]
-"""Returns the local IDs of users by their foreign IDs, and the foreign IDs that stay out."""
+"""Returns local user IDs by foreign ID, and the excluded foreign IDs."""
 
 StoredImage = tuple[bytes, MediaInfo]
-"""The blob of an image, and its description."""
+"""An image's blob hash and metadata."""
 
 MAX_CONCURRENT_COPIES = 4
-"""Maximum messages whose files are copied at the same time."""
+"""Maximum number of messages whose files are copied concurrently."""
 
 MAX_CACHED_IMAGES = 2000
-"""Maximum images that are remembered by their address, so that each is copied once."""
+"""Size of the by-URL image cache, which avoids copying an image twice."""
 
 MAX_RESERVED_IDS = 20_000
-"""Maximum file IDs that are remembered. Older ones are in the database."""
+"""Number of reserved file IDs kept in memory. Older ones are already in the database."""
 
 
 def min_future_id(runtime: Runtime) -> int:
-    """Return the lowest ID that this server may still make. No foreign object may have it."""
+    """Return the lowest ID that this server could still generate. Foreign IDs must be below it."""
     return first_id(runtime.wall_ms() + 1)
 
 
 def build_asset(path: str, image: StoredImage, **owners: int) -> Asset:
-    """Return the row of an image whose address has a hash. `owners` are IDs of the `Asset`."""
+    """Build the row for an image with a hash in its URL. `owners` are `Asset` ID fields."""
     blob, content = image
     hash = ("a_" if content.animated else "") + blob.hex()[:32]
     return Asset(path=path, hash=hash, blob=blob, type=asset_type(content), **owners)
 
 
 class ImportConverter:
-    """Converts for one run of an import. It stores blobs, and its caller stores everything else.
+    """Converts objects for one import run. It stores blobs; the caller stores everything else.
 
-    A bad object becomes a loss. Only `ImportSourceError`, and `ApiError` for a full disk, are
-    raised.
+    Invalid objects are recorded as losses. Raises only `ImportSourceError`, or `ApiError` if the
+    disk is full.
     """
 
     def __init__(self, runtime: Runtime, source: ImportSource, guild_id: int) -> None:
         self.runtime, self.source, self.guild_id = runtime, source, guild_id
         self.losses = LossTracker()
         self.own_emoji_ids: set[int | None] = set()
-        """The emojis that come with the structure. Messages must not bring deleted ones back."""
+        """Emojis imported with the guild structure. Messages must not resurrect deleted ones."""
         self.copy_limit = asyncio.Semaphore(MAX_CONCURRENT_COPIES)
         self._images: dict[str, StoredImage | None] = {}
         self._stored_bytes: int | None = None
         self._reserved: dict[int, tuple[int, int]] = {}
 
     def take_losses(self) -> list[ImportLoss]:
-        """Return what the conversion has left out since the last call."""
+        """Return and reset the losses recorded since the last call."""
         return self.losses.take()
 
     def reserve_file_id(self, file_id: int, location: tuple[int, int]) -> bool:
-        """Return whether a message may have a file ID, as far as unstored pages are concerned.
+        """Reserve a file ID among pages that are not stored yet. Return False if it is taken.
 
-        `location` is the channel and the ID of the message.
+        `location` is the channel ID and the message ID.
         """
         if len(self._reserved) > MAX_RESERVED_IDS:
             del self._reserved[next(iter(self._reserved))]
         return self._reserved.setdefault(file_id, location) == location
 
     async def copy_image(self, url: str | None, subject: str) -> StoredImage | None:
-        """Store an image of the source without its metadata; return None if it is lost."""
+        """Store a source image with its metadata stripped. Return None if it is unavailable."""
         if not url:
             return None
         if url in self._images:
             cached = self._images[url]
-            # A blob that nothing refers to is deleted after some hours.
+            # Unreferenced blobs are garbage collected after a few hours.
             if cached is None or await self.runtime.blobs.touch(cached[0]):
                 return cached
         if len(self._images) >= MAX_CACHED_IMAGES:
@@ -119,9 +119,9 @@ class ImportConverter:
     async def copy_file(
         self, name: str, content: str | bytes, content_type: str | None
     ) -> Upload | None:
-        """Store a file like an upload; return None if it is lost.
+        """Store a file as if it were uploaded. Return None if it is unavailable.
 
-        `content` is an address of the source, or the bytes. `content_type` is the source's type.
+        `content` is a source URL or the raw bytes. `content_type` is what the source reported.
         """
         runtime, limits = self.runtime, self.runtime.settings.media
         if limits.guild_bytes and self._stored_bytes is None:

@@ -1,4 +1,4 @@
-"""Writes the zip file of a community, a page at a time. The community goes on meanwhile."""
+"""Writes a guild export zip one page at a time, while the guild stays in use."""
 
 import re
 from collections.abc import Iterable, Sequence
@@ -38,10 +38,10 @@ from hearth.runtime.runtime import Runtime
 from hearth.util.zip_writer import ZipWriter
 
 PAGE_SIZE = 100
-"""Messages, threads, members or bans that are described between two turns of the event loop."""
+"""Messages, threads, members or bans serialized before yielding to the event loop."""
 
 MAX_CACHE_SIZE = 50_000
-"""Maximum users, and maximum images, whose descriptions stay in memory."""
+"""Maximum size of the user cache and of the image cache."""
 
 SETTINGS_OPERATIONS = {
     "automod_rules": "list_auto_moderation_rules",
@@ -50,7 +50,7 @@ SETTINGS_OPERATIONS = {
     "guide": "get_guild_new_member_welcome",
     "scheduled_events": "list_guild_scheduled_events",
 }
-"""The operations whose replies are kept for reference, by the name of their file."""
+"""Operations whose responses are included for reference, by file name."""
 
 _EXTENSION = re.compile(r"\.[a-z0-9]{1,8}\Z")
 
@@ -60,7 +60,7 @@ async def write_guild_export(
 ) -> None:
     """Write the zip file.
 
-    Raises OSError, `StorageFullError` and `ApiError`, and leaves nothing then.
+    On OSError, `StorageFullError` or `ApiError`, no partial file is left behind.
     """
     async with ZipWriter(path, reserve_bytes=runtime.settings.reserve_bytes) as archive:
         await _ExportWriter(runtime, guild_id, archive, progress).write()
@@ -79,7 +79,7 @@ class _ExportWriter:
         self._users: dict[int, ForeignUser] = {}
         self._images: dict[str, str | None] = {}
         self._files: dict[str, bytes] = {}
-        """The blobs that the export names, by the name of their file."""
+        """The referenced blobs, by file name."""
 
     async def write(self) -> None:
         runtime, archive = self._runtime, self._archive
@@ -202,7 +202,7 @@ class _ExportWriter:
             for tally in attached.tallies
         ]
 
-    # People and files
+    # Users and files
 
     async def _load_users(self, ids: Iterable[int]) -> None:
         if len(self._users) > MAX_CACHE_SIZE:
@@ -232,7 +232,7 @@ class _ExportWriter:
         return self._add_file(file.blob, file.filename)
 
     def _add_file(self, blob: bytes, filename: str) -> str:
-        """Return the name of a blob in the export, and note that it has to be written."""
+        """Queue a blob for writing, and return its file name in the export."""
         extension = _EXTENSION.search(filename.lower())
         name = f"{export_format.FILES}{blob.hex()}{extension[0] if extension else ''}"
         self._files[name] = blob
@@ -249,6 +249,6 @@ class _ExportWriter:
                 self._progress.files += 1
             except BlobNotFoundError:
                 missing.append(name)
-            await self._get_snapshot()  # The export of a deleted guild ends.
+            await self._get_snapshot()  # Aborts if the guild has been deleted.
         if missing:
             await self._archive.write(export_format.MISSING, "\n".join([*missing, ""]).encode())

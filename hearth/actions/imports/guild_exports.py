@@ -1,6 +1,6 @@
-"""Exports of communities: the owner or the operator asks for a zip file with everything in one.
+"""Guild exports: a zip file of a whole guild, requested by its owner or the operator.
 
-The files lie beside those of people's exports, and `operator/exports.py` deletes expired ones.
+The files are stored next to user data exports, and expire the same way.
 """
 
 import errno
@@ -57,10 +57,10 @@ from hearth.runtime.scopes import AuditDraft, GuildScope, OperatorScope, PublicS
 logger = logging.getLogger(__name__)
 
 EXPORT_COOLDOWN_S = 3600
-"""Time between two exports of a guild; `scale` of `[limits]` shortens it."""
+"""Minimum time between exports of a guild, divided by `scale` in `[limits]`."""
 
 LINK_TTL_S = 600
-"""Time in which a download must begin after its address was signed."""
+"""How long a signed download URL stays valid."""
 
 _LINK_PURPOSE = "download of a guild's export"
 _CONSOLE_LINK_PURPOSE = "download of an operator's export"
@@ -74,7 +74,7 @@ class ExportLink(Struct):
 
 
 class GuildOwnerScope(GuildScope):
-    """For the person who owns the guild `guild_id`."""
+    """Admits only the owner of `guild_id`."""
 
     def authorize(self) -> None:
         super().authorize()
@@ -86,9 +86,9 @@ class GuildOwnerScope(GuildScope):
 
 @operation("POST", _PATH, rate=Rate(10, per=60), commits=True)
 async def create_guild_export(scope: GuildOwnerScope, body: GuildExportCreate) -> GuildExportObject:
-    """Start an export of the guild, once an hour; a failed one may be repeated at once."""
+    """Start a guild export. Limited to one per hour, but a failed export can be retried."""
     runtime, now = scope.runtime, scope.runtime.wall_ms()
-    get_exports_dir(runtime)  # Refuses on a server without a disk.
+    get_exports_dir(runtime)  # Raises if the server has no data directory.
     await reauthenticate(scope, body.password)
     last = await runtime.metadata.guild_export(scope.guild.id)
     if last is not None and last.status != FAILED:
@@ -105,7 +105,7 @@ async def create_guild_export(scope: GuildOwnerScope, body: GuildExportCreate) -
 
 @operation("GET", _PATH)
 async def get_guild_export(scope: GuildOwnerScope) -> GuildExportObject | None:
-    """Return the last export of the guild, as long as it is kept."""
+    """Return the guild's latest export, unless it has expired."""
     runtime = scope.runtime
     export = await runtime.metadata.guild_export(scope.guild.id)
     if export is None:
@@ -121,7 +121,7 @@ async def get_guild_export(scope: GuildOwnerScope) -> GuildExportObject | None:
 
 
 def _cooldown_s(runtime: Runtime, last: GuildExport) -> float:
-    """Return the time until the pause after an export ends. A failed one has no pause."""
+    """Return the remaining cooldown after an export. Failed exports have none."""
     remaining_s = (
         last.created_at_ms - runtime.wall_ms()
     ) / 1000 + EXPORT_COOLDOWN_S / runtime.settings.scale
@@ -130,9 +130,9 @@ def _cooldown_s(runtime: Runtime, last: GuildExport) -> float:
 
 @operation("GET", "/guild-exports/{ticket}")
 async def download_guild_export(scope: PublicScope, ticket: str) -> FileDownload:
-    """Return the file of an export. The address is the proof, while its reader owns the guild.
+    """Download an export through a signed URL, valid while its requester owns the guild.
 
-    An address from the console works while its reader is an operator.
+    A URL from the console is valid while its requester is an operator.
     """
     runtime = scope.runtime
     if console_claims := tickets.read(runtime, _CONSOLE_LINK_PURPOSE, ticket, tuple[int, int, int]):
@@ -155,7 +155,7 @@ async def download_guild_export(scope: PublicScope, ticket: str) -> FileDownload
 
 
 async def _build_download(runtime: Runtime, guild_id: int, id: int) -> FileDownload:
-    """Return an export under the name of its guild and its day in UTC."""
+    """Return an export as a download named after its guild and UTC date."""
     name = (await runtime.metadata.get_guild_names([guild_id])).get(guild_id, "")
     title = dated_name(name, timestamp(created_ms(id))[:10], ".zip")
     return FileDownload(
@@ -172,9 +172,9 @@ async def export_guild(scope: OperatorScope, body: GuildSelector) -> CreatedExpo
 
 @operation(name="export_guild_for_download")
 async def export_guild_for_download(scope: OperatorScope, body: GuildSelector) -> ExportLink:
-    """Export a guild for an operator in the console. The file stays for a day at most.
+    """Export a guild from the console. The file is kept for at most a day.
 
-    It replaces the console's last export of the guild, so repeated tries do not fill the disk.
+    It replaces the guild's previous console export, so that retries do not fill the disk.
     """
     guild_id, id = await _export_now(scope, body)
     last_id, scope.runtime.exports.console_ids[guild_id] = (
@@ -207,7 +207,7 @@ async def _export_now(scope: OperatorScope, body: GuildSelector) -> tuple[int, i
             await write_guild_export(
                 runtime, guild_id, get_export_path(runtime, id), ExportProgress()
             )
-        except StorageFullError as error:  # The storage of files is away.
+        except StorageFullError as error:  # File storage is unavailable.
             raise error.to_api_error() from error
         except OSError as error:
             logger.warning("export failed guild=%d reason=%s", guild_id, error.strerror)
@@ -220,19 +220,19 @@ async def _export_now(scope: OperatorScope, body: GuildSelector) -> tuple[int, i
 
 @operation(name="audit_guild_export")
 async def audit_guild_export(scope: GuildScope, export_id: int) -> None:
-    """Note an export of the operator in the guild's audit log."""
+    """Record an operator's export in the guild's audit log."""
     await scope.write_audit(_build_audit(scope.guild.id, export_id))
 
 
 def _build_audit(guild_id: int, export_id: int) -> AuditDraft:
-    # Libraries fail at types of entries that Discord does not have.
+    # Bot libraries crash on audit log action types that Discord does not have.
     return AuditDraft(
         AuditAction.GUILD_UPDATE, guild_id, [FieldChange("export", None, str(export_id))]
     )
 
 
 async def resume_guild_exports(runtime: Runtime) -> None:
-    """Make the exports that a restart has interrupted."""
+    """Rerun the exports that a restart interrupted."""
     for export in await runtime.metadata.guild_exports():
         if export.status == QUEUED and runtime.settings.data is not None:
             await _run_export(runtime, export)
@@ -245,7 +245,7 @@ async def _run_export(runtime: Runtime, export: GuildExport) -> None:
             return
         progress = runtime.exports.progress[export.id] = ExportProgress()
         done = await _write_export(runtime, export, progress)
-        # The guild may be deleted, or the disk full. The next start then tries again.
+        # The guild may be deleted, or the disk full. The next startup then retries.
         with suppress(ConflictError, ApiError):
             await runtime.write([done])
         del runtime.exports.progress[export.id]

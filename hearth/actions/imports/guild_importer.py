@@ -1,4 +1,4 @@
-"""Brings everything of a community but its messages: roles, channels, people and threads."""
+"""Imports everything in a guild except messages: roles, channels, members and threads."""
 
 from collections import Counter
 from collections.abc import Container, Sequence
@@ -32,20 +32,20 @@ from hearth.runtime.aggregate import Aggregate
 from hearth.runtime.maintenance import finish_purges
 
 MEMBER_COST, THREAD_COST = 4, 2
-"""The work for one member or ban, and for one thread, as numbers of messages."""
+"""Throttling cost of one member or ban, and of one thread, in message equivalents."""
 
 
 class ImportTarget(Struct, frozen=True, gc=False):
-    """A channel or thread whose messages come over."""
+    """A channel or thread whose messages are imported."""
 
     id: int
     name: str
     parent_id: int | None = None
-    """The channel of a thread."""
+    """A thread's parent channel."""
 
 
 def without_imported(guild: ForeignGuild, imported: Container[int | None]) -> ForeignGuild:
-    """Return a community without the parts that have come over before."""
+    """Return a guild without the objects that were already imported."""
     return replace(
         guild,
         roles=[role for role in guild.roles if role.id not in imported],
@@ -63,7 +63,7 @@ def _has_denials(channel: ForeignChannel, guild_id: int) -> bool:
 
 
 class GuildImporter:
-    """The community of an import. Create it with `open`."""
+    """Imports a guild's structure and members. Create it with `open`."""
 
     def __init__(self, job: ImportJob, source: ImportSource, foreign: ForeignGuild) -> None:
         self.job, self.runtime, self.source = job, job.runtime, source
@@ -71,23 +71,23 @@ class GuildImporter:
         self.converter = ImportConverter(self.runtime, source, foreign.id)
         self.authors: AuthorImporter
         self.is_new = False
-        """Whether this round has created the community."""
+        """Whether this round has created the guild."""
         self._imported: dict[str, set[int]] = {}
         self._recurring: tuple[ImportLoss, ...] = ()
 
     @classmethod
     async def open(cls, job: ImportJob, source: ImportSource) -> "GuildImporter":
-        """Read the source's community, and create it here if this is its first import."""
+        """Read the source guild, and create it locally if this is its first import."""
         runtime, run, foreign = job.runtime, job.run, await source.get_guild()
         if foreign.id != run.guild_id:
             raise ImportSourceError("other_community", foreign.name)
         importer = cls(job, source, foreign)
         importer._imported = await ledger.load_imported_ids(runtime, foreign.id)
-        # An import enters another one's community only if its check has said so.
+        # Write to a guild from an earlier import only if the preflight check announced that.
         creators = importer._imported[ledger.GUILD]
         if not (creators and (run.is_reimport or run.id in creators)):
             await importer._create()
-        # The bot of another Hearth must never call Discord.
+        # A token for another Hearth server must never be sent to Discord.
         token = decrypt_bot_token(runtime, run) if run.address is None else None
         importer.authors = await AuthorImporter.open(
             runtime, foreign.id, get_source_service(run), foreign.id, source.read_file, token
@@ -109,34 +109,37 @@ class GuildImporter:
         self.is_new = True
 
     async def get_aggregate(self) -> Aggregate:
-        """Return the community's aggregate. Raises `ImportSourceError` if it was deleted."""
+        """Return the guild's aggregate. Raises `ImportSourceError` if it was deleted."""
         aggregate = await self.runtime.load_aggregate(self.foreign.id)
         if aggregate.snapshot is None:
             raise ImportSourceError("community_deleted")
         return aggregate
 
     def incomplete_message_ids(self, channel_id: int) -> list[int]:
-        """Return the messages of a channel whose files a bot has not all got, ascending."""
+        """Return the channel's messages that a bot import left with missing files, ascending."""
         return sorted(self._imported.get(ledger.gap_kind(channel_id), ()))
 
     def take_conversion_losses(self) -> list[ImportLoss]:
-        """Return what the conversion has left out since the last call."""
+        """Return and reset the conversion losses since the last call."""
         lost, self.authors.failed_avatars = self.authors.failed_avatars, 0
         images = [ImportLoss(reason="profile_picture_lost", count=lost)] if lost else []
         return [*self.converter.take_losses(), *images]
 
     def add_recurring_losses(self, losses: Sequence[ImportLoss]) -> None:
-        """Note losses that belong to no message. The next round meets them again."""
+        """Record losses that are not tied to a message, and so recur in every round."""
         if losses:
             self._recurring = merge_losses(self._recurring, losses)
 
     def collect_recurring_losses(self) -> tuple[ImportLoss, ...]:
-        """Return all such losses of this round. Call it only while no channel is copied."""
+        """Return this round's recurring losses.
+
+        Do not call it while a channel is being imported.
+        """
         self.add_recurring_losses([*self.source.take_losses(), *self.take_conversion_losses()])
         return self._recurring
 
     async def import_structure(self) -> list[ImportTarget]:
-        """Bring new roles, channels, emojis and stickers. Return the imported channels."""
+        """Import new roles, channels, emojis and stickers. Return all imported channels."""
         imported = self._imported[ledger.PART]
         self.converter.own_emoji_ids = {*imported, *(each.id for each in self.foreign.emojis)}
         new = [channel for channel in self.foreign.channels if channel.id not in imported]
@@ -160,7 +163,7 @@ class GuildImporter:
         return [ImportTarget(channel.id, channel.name) for channel in channels.values()]
 
     async def import_members(self, throttle: ImportThrottle) -> int:
-        """Remember the members and the bans. Return the number of members."""
+        """Import members and bans. Return the member count."""
         members = 0
         async for page in self.source.iter_members():
             async for batch in throttle.batches(page, MEMBER_COST):
@@ -172,7 +175,7 @@ class GuildImporter:
         return members
 
     async def import_threads(self, throttle: ImportThrottle) -> list[ImportTarget]:
-        """Bring new threads and forum posts. Return the imported ones."""
+        """Import new threads and forum posts. Return all imported ones."""
         imported, targets = self._imported[ledger.THREAD], dict[int, ImportTarget]()
         async for page in self.source.iter_threads():
             new = [each for each in page if each.id not in imported]
@@ -190,7 +193,7 @@ class GuildImporter:
     async def _import_access(
         self, channels: Sequence[ForeignChannel], new: Sequence[ForeignChannel], imported: set[int]
     ) -> None:
-        """Remember who had access. Until a first import is through, a crash may have lost that."""
+        """Store who had access. A first import repeats this in full, in case a crash lost it."""
         run = self.job.run
         is_first = run.fetched_at_ms is None and not run.is_reimport
         await self.authors.import_access(
@@ -198,7 +201,7 @@ class GuildImporter:
         )
 
     async def _apply_denials(self, claim: AuthorClaim, channel_ids: Sequence[int]) -> None:
-        """Give new channels their denials for an author who was claimed before they came."""
+        """Apply an already claimed author's denials to newly imported channels."""
         authors = await self.runtime.metadata.get_authors(self.foreign.id, [claim.author_id])
         access = await self.runtime.metadata.list_former_access(claim.author_id)
 
@@ -213,7 +216,7 @@ class GuildImporter:
             await self._commit(build_change, ledger.GUILD)
 
     async def _commit(self, build_change: convert_structure.ChangeBuilder, kind: str) -> None:
-        """Commit new things together with their entries in the ledger."""
+        """Commit new objects atomically with their ledger entries."""
         aggregate = await self.get_aggregate()
         busy = aggregate.call_state
         busy.calls += 1

@@ -1,4 +1,4 @@
-"""The stored record of one import, while a task works on it."""
+"""The persistent state of an import while its task is running."""
 
 import asyncio
 import secrets
@@ -21,7 +21,7 @@ _KEY_PURPOSE = "import token"
 
 
 def encrypt_bot_token(runtime: Runtime, token: str) -> bytes:
-    """Return a bot's token as it is stored."""
+    """Encrypt a bot token for storage."""
     return seal(
         runtime.settings.key, _KEY_PURPOSE, token.encode(), secrets.token_bytes(NONCE_BYTES)
     )
@@ -41,7 +41,7 @@ def get_source_service(run: ImportRun) -> str:
 
 
 async def can_own_guild(runtime: Runtime, user_id: int) -> bool:
-    """Return whether a user is a person with an active account."""
+    """Return whether a user is a human with an active account."""
     users, account = (
         await runtime.metadata.users([user_id]),
         await runtime.metadata.account(user_id),
@@ -59,7 +59,7 @@ async def closing_source(source: ImportSource) -> AsyncGenerator[ImportSource]:
 
 
 class ImportJob:
-    """An import as it is stored. Only its task changes it, and steps end that task first."""
+    """Wraps a stored import. Only its task modifies it; operator actions stop that task first."""
 
     def __init__(self, runtime: Runtime, run: ImportRun) -> None:
         self.runtime = runtime
@@ -109,7 +109,7 @@ class ImportJob:
         repeated: Iterable[ImportLoss] = (),
         **fields: Any,
     ) -> ImportRun:
-        """Return the record with more progress, for a caller that stores it."""
+        """Return the record with progress added. The caller must store it."""
         run, now = self.run, self.runtime.clock.now()
         worked_ms, self._saved_at = int((now - self._saved_at) * 1000), now
         report = run.losses

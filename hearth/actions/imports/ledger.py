@@ -1,4 +1,4 @@
-"""The ledger of an imported community: everything that has ever come over."""
+"""The import ledger, which records everything that was ever imported into a guild."""
 
 import asyncio
 import struct
@@ -11,26 +11,26 @@ from hearth.core.messages.log import EntryKind, JournalRow
 from hearth.runtime.runtime import Runtime
 
 GUILD, PART, THREAD = "guild", "part", "thread"
-"""The kinds of things. Parts are roles, channels, emojis and stickers."""
+"""Ledger entry kinds. Parts are roles, channels, emojis and stickers."""
 
 JOURNAL_BATCH_SIZE = 1_000
-"""Entries of the journal that are read between two turns of the event loop."""
+"""Journal entries read before yielding to the event loop."""
 
 _REMOVAL_KINDS = EntryKind.UNMARK, EntryKind.CLEAR, EntryKind.UNPIN
 
 
 def gap_kind(channel_id: int) -> str:
-    """Return the kind of the entries for a channel's messages that lack files."""
+    """Return the entry kind for a channel's messages with missing files."""
     return f"gap {channel_id}"
 
 
 def build_entries(guild_id: int, kind: str, ids: Iterable[int]) -> list[ImportedEntity]:
-    """Return the ledger's entries for things that come over."""
+    """Build ledger entries for imported objects."""
     return [ImportedEntity(guild_id=guild_id, kind=kind, id=id) for id in ids]
 
 
 async def load_imported_ids(runtime: Runtime, guild_id: int) -> dict[str, set[int]]:
-    """Return the IDs of the things that have come over, by their kind."""
+    """Return the IDs of all imported objects, by kind."""
     found: dict[str, set[int]] = {GUILD: set(), PART: set(), THREAD: set()}
     for each in await runtime.metadata.list_imported_entities(guild_id):
         found.setdefault(each.kind, set()).add(each.id)
@@ -38,12 +38,12 @@ async def load_imported_ids(runtime: Runtime, guild_id: int) -> dict[str, set[in
 
 
 async def get_creating_import_id(runtime: Runtime, run: ImportRun) -> int | None:
-    """Return the ID of the import that created this one's community, if that community exists."""
+    """Return the ID of the import that created this one's guild, if that guild exists."""
     return next(iter((await load_imported_ids(runtime, run.guild_id or 0))[GUILD]), None)
 
 
 def build_page(channel_id: int, message_ids: Iterable[int]) -> ImportedPage:
-    """Return the ledger's entry for messages that have come over. There must be at least one."""
+    """Build the ledger entry for a non-empty set of imported messages."""
     ids = sorted(message_ids)
     packed = struct.pack(f">{len(ids)}q", *ids)
     return ImportedPage(channel_id=channel_id, first_id=ids[0], last_id=ids[-1], ids=packed)
@@ -60,7 +60,7 @@ async def load_imported_message_ids(
 
 
 async def _iter_journal(runtime: Runtime) -> AsyncIterator[list[JournalRow]]:
-    """Yield the rows that the journal has now, some at a time."""
+    """Yield the journal's current rows in batches."""
     after, last = 0, runtime.log.last_row()
     while after < last and (
         rows := await runtime.log.journal(after, JOURNAL_BATCH_SIZE, JOURNAL_BATCH_SIZE)
@@ -71,10 +71,10 @@ async def _iter_journal(runtime: Runtime) -> AsyncIterator[list[JournalRow]]:
 
 
 async def record_modified_messages(runtime: Runtime, channel_ids: Container[int]) -> None:
-    """Enter the messages of these channels that were deleted, or have lost a reaction or a pin.
+    """Add messages to the ledger that were deleted, or lost a reaction or pin.
 
-    After a crash or with a full disk, the log has messages that the ledger lacks. Writing them
-    again would bring back what somebody has removed since.
+    After a crash or a full disk, the log can hold messages that are missing from the ledger.
+    Importing them again would restore what has since been removed.
     """
     changed: defaultdict[int, set[int]] = defaultdict(set)
     unmarked: set[tuple[int, int]] = set()
@@ -84,7 +84,7 @@ async def record_modified_messages(runtime: Runtime, channel_ids: Container[int]
                 changed[channel_id].add(id)
             elif kind in _REMOVAL_KINDS and channel_id in channel_ids:
                 unmarked.add((channel_id, id))
-    if unmarked:  # An undo counts the messages outside the ledger, so those of members stay out.
+    if unmarked:  # The undo preview counts messages outside the ledger, so keep local ones out.
         async for rows in _iter_journal(runtime):
             for channel_id, id in unmarked.intersection(message_keys(rows, {EntryKind.IMPORT})):
                 changed[channel_id].add(id)

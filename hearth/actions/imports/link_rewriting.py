@@ -1,4 +1,4 @@
-"""Points links in imported texts at the copies here, where the old targets will stop working."""
+"""Rewrites links in imported messages to point at the local copies of their targets."""
 
 import re
 from collections.abc import Mapping
@@ -25,10 +25,10 @@ async def rewrite_links(
     message: ForeignMessage,
     page: Mapping[int, MessageMedia],
 ) -> ForeignMessage:
-    """Return a message whose links to old files and messages lead here.
+    """Return a message whose file and message links point to this server.
 
-    A link to a file leads to the message with the file, so the channel's permissions guard it.
-    `page` has the files of the messages that are not stored yet.
+    A file link becomes a link to the containing message, so channel permissions protect it. `page`
+    holds the files of messages that are not stored yet.
     """
     if not (message.permalinks or "/attachments/" in message.content):
         return message
@@ -50,7 +50,7 @@ async def rewrite_links(
     if len(message.content) <= MAX_CONTENT_LENGTH < len(content):
         converter.losses.add("link_expires", channel.name, len(targets))
         return message
-    # A spoiler covers the preview whose URL it contains. Discord signs the two apart.
+    # A spoiler hides the preview whose URL it contains, but Discord signs the two separately.
     unsigned = {url.partition("?")[0]: target for url, target in targets.items()}
     embeds = [
         embed | {"url": unsigned.get(as_text(embed.get("url")).partition("?")[0], embed.get("url"))}
@@ -65,7 +65,7 @@ async def _find_file(
     link: re.Match[str],
     page: Mapping[int, MessageMedia],
 ) -> tuple[int, int] | None:
-    """Return the channel and the message of this community that have the linked file."""
+    """Return the IDs of the channel and message in this guild that contain the linked file."""
     runtime, file_id = converter.runtime, int(link["file"])
     for message_id, parts in page.items():
         if any(file.id == file_id for file in parts.files.values()):

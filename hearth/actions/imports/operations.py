@@ -1,4 +1,4 @@
-"""The operator's calls about imports. `hearth admin import` and the console share them."""
+"""Operator operations for imports, shared by `hearth admin import` and the console."""
 
 from collections.abc import Iterable
 from pathlib import PurePath
@@ -52,14 +52,13 @@ from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import OperatorScope
 
 MAX_CONCURRENT_CHECKS = 3
-"""Maximum checks that run at the same time."""
 
 _UNFINISHED_STATES = frozenset({ImportStatus.PAUSED, ImportStatus.STOPPED})
 _WRITING_STATES = frozenset({ImportStatus.RUNNING, ImportStatus.FOLLOWING, ImportStatus.UNDOING})
 
 
 class ImportBotForm(Struct, kw_only=True):
-    """A bot of Discord, or of the Hearth at `address`."""
+    """A bot on Discord, or on the Hearth server at `address`."""
 
     token: BotToken
     address: Annotated[str, Meta(min_length=1, max_length=300)] | None = None
@@ -67,9 +66,9 @@ class ImportBotForm(Struct, kw_only=True):
 
 @operation(name="describe_import_bot")
 async def describe_import_bot(scope: OperatorScope, body: ImportBotForm) -> BotReport:
-    """Return a bot's communities and invite links. The token is not stored.
+    """Return a bot's guilds and invite links. The token is not stored.
 
-    A failure is an error of the form, whose code is the reason in capitals.
+    Failures are validation errors whose code is the uppercased reason.
     """
     try:
         return await scope.runtime.imports.discord().describe_bot(body.token, body.address)
@@ -82,7 +81,7 @@ async def describe_import_bot(scope: OperatorScope, body: ImportBotForm) -> BotR
 
 @operation(name="check_import")
 async def check_import(scope: OperatorScope, body: ImportSourceForm) -> ImportObject:
-    """Start the check of a source. It writes nothing but its result."""
+    """Start the preflight check of a source. Only its result is stored."""
     runtime, uses_bot = scope.runtime, body.kind == "discord"
     if not (body.token if uses_bot else body.path):
         needed = "token" if uses_bot else "path"
@@ -108,7 +107,7 @@ async def check_import(scope: OperatorScope, body: ImportSourceForm) -> ImportOb
 
 @operation(name="list_imports")
 async def list_imports(scope: OperatorScope) -> ImportList:
-    """List all imports, the newest first."""
+    """List all imports, newest first."""
     runs = await scope.runtime.metadata.list_import_runs()
     return ImportList([import_object(scope.runtime, run) for run in reversed(runs)])
 
@@ -135,7 +134,7 @@ async def steer_import(scope: OperatorScope, body: ImportActionForm) -> ImportOb
     async with runtime.imports.lock:
         run = await _get_run(runtime, body.id)
         if body.step == "resume" and run.state in _WRITING_STATES and body.token is None:
-            start_import_task(runtime, run)  # Without a server, it has no task yet.
+            start_import_task(runtime, run)  # Without a running server, it has no task yet.
             return import_object(runtime, run)
         _require_step(run, body)
         await log_operator_action(scope, f"{body.step}_import", run.id)
@@ -144,7 +143,7 @@ async def steer_import(scope: OperatorScope, body: ImportActionForm) -> ImportOb
         try:
             for each in halted:
                 await stop_import_task(runtime, each.id)
-            run = await _get_run(runtime, body.id)  # Its task has stored more.
+            run = await _get_run(runtime, body.id)  # The task may have saved more progress.
             _require_step(run, body)
             if body.step == "discard":
                 await runtime.write([], [run])
@@ -164,7 +163,7 @@ async def steer_import(scope: OperatorScope, body: ImportActionForm) -> ImportOb
 
 
 async def _apply_step(runtime: Runtime, run: ImportRun, body: ImportActionForm) -> list[ImportRun]:
-    """Return an import after a step, followed by the community's other imports that change."""
+    """Return the updated import, followed by any other affected imports of the same guild."""
     others = await _list_related_runs(runtime, run)
     if body.step == "pause":
         return [replace(run, state=ImportStatus.PAUSED.value)]
@@ -209,15 +208,13 @@ async def _apply_step(runtime: Runtime, run: ImportRun, body: ImportActionForm) 
 
 
 def _mark_finished(run: ImportRun, *, guild_deleted: bool) -> ImportRun:
-    """Return an import that ends with what it has brought, or as undone if all that is
-    `guild_deleted`.
-    """
+    """Return the import marked as done, or as undone if its guild was deleted."""
     state = ImportStatus.UNDONE if guild_deleted else ImportStatus.DONE
     return replace(run, state=state.value, token=None, phase="", channel="", reason="", subject="")
 
 
 async def _resolve_owner_id(runtime: Runtime, run: ImportRun, name: str | None) -> int:
-    """Return the owner of an import's community. An existing community keeps its owner."""
+    """Return the owner of an import's guild. An existing guild keeps its owner."""
     snapshot = (await runtime.load_aggregate(run.guild_id or 0)).snapshot
     if snapshot is not None and snapshot.guild is not None:
         return snapshot.guild.owner_id
@@ -244,7 +241,7 @@ async def _get_run(runtime: Runtime, import_id: int) -> ImportRun:
 
 
 async def _list_related_runs(runtime: Runtime, run: ImportRun) -> list[ImportRun]:
-    """Return the other imports that have written into the same community."""
+    """Return the other imports that have written into the same guild."""
     return [
         each
         for each in await runtime.metadata.list_import_runs()
@@ -256,7 +253,7 @@ async def _list_related_runs(runtime: Runtime, run: ImportRun) -> list[ImportRun
 
 
 async def _list_dependent_runs(runtime: Runtime, run: ImportRun) -> list[ImportRun]:
-    """Return the imports that an undo ends too: none if another one has created the community."""
+    """Return the imports that are undone with this one, unless another one created the guild."""
     return (
         await _list_related_runs(runtime, run)
         if await get_creating_import_id(runtime, run) in (None, run.id)
@@ -264,11 +261,11 @@ async def _list_dependent_runs(runtime: Runtime, run: ImportRun) -> list[ImportR
     )
 
 
-# Replies
+# Responses
 
 
 def import_object(runtime: Runtime, run: ImportRun) -> ImportObject:
-    """Return an import as operators see it."""
+    """Serialize an import for operators."""
     problem = [ImportLoss(reason=run.reason, subject=run.subject)] if run.reason else []
     return ImportObject(
         id=str(run.id),

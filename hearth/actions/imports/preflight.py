@@ -1,4 +1,4 @@
-"""The check of an import: what would come over, what would not, and at which cost."""
+"""The preflight check, which reports what an import would include, skip and cost."""
 
 from msgspec.structs import replace
 
@@ -20,7 +20,7 @@ from hearth.runtime.runtime import Runtime
 
 
 async def run_preflight(job: ImportJob) -> None:
-    """Look at an import's source, and store the result. Raises `ImportSourceError`."""
+    """Inspect an import's source and store the result. Raises `ImportSourceError`."""
     runtime, kind = job.runtime, job.run.kind
     if kind != "discord" and runtime.imports.files is not None:
         kind = await runtime.imports.files.detect_format(job.run.path)
@@ -33,12 +33,12 @@ async def run_preflight(job: ImportJob) -> None:
     if not imported[ledger.GUILD] and await is_guild_id_taken(runtime, guild.id):
         raise ImportSourceError("guild_id_taken", name)
     if imported[ledger.GUILD]:
-        # Any source can claim this ID, so the operator must see which community would change.
+        # Any source can claim this ID, so the operator must see which guild would change.
         name = await _existing_name(
             runtime, guild.id, get_source_service(replace(job.run, kind=kind))
         )
     new = without_imported(guild, imported[ledger.PART])
-    # The check offers to open channels, so being hidden is no loss yet.
+    # The operator can still choose to open hidden channels, so they are not a loss yet.
     losses = [*survey.losses, *await predict_losses(runtime, new, opened=True)]
     survey = await _drop_conflicting_ids(runtime, survey)
     channel_ids = {channel.id for channel in survey.guild.channels}
@@ -72,7 +72,7 @@ async def run_preflight(job: ImportJob) -> None:
 
 
 async def _existing_name(runtime: Runtime, guild_id: int, service: str) -> str:
-    """Return the name of an imported community.
+    """Return the name of an imported guild.
 
     Raises `ImportSourceError` if it has another origin.
     """
@@ -88,7 +88,7 @@ async def _existing_name(runtime: Runtime, guild_id: int, service: str) -> str:
 
 
 async def _drop_conflicting_ids(runtime: Runtime, survey: SourceSurvey) -> SourceSurvey:
-    """Leave out the channels whose IDs belong to something else here, and their messages."""
+    """Drop the channels whose IDs are already in use locally, along with their messages."""
     guild = survey.guild
     ids = {*survey.messages, *(channel.id for channel in guild.channels)}
     taken = await find_conflicting_ids(runtime, guild.id, [id for id in ids if 0 < id <= MAX_ID])

@@ -1,4 +1,4 @@
-"""The work of a running import. One round brings everything that is new at the source."""
+"""The main import loop. Each round imports everything that is new at the source."""
 
 import asyncio
 
@@ -11,16 +11,16 @@ from hearth.core.imports.models import ImportCounts, ImportStatus
 from hearth.core.imports.ports import ImportSource, ImportSourceError
 
 MAX_CONCURRENT_CHANNELS = 4
-"""Channels that are read at the same time with a bot. Each channel has its own rate limit."""
+"""Channels that a bot reads concurrently. Each channel has its own rate limit."""
 
 TRANSIENT_ERRORS = frozenset(
     {"source_unreachable", "source_blocked", "source_strange", "rate_limited", "pages_missing"}
 )
-"""Failures after which an import that follows its source tries again by itself."""
+"""Errors that an import in follow mode retries automatically."""
 
 
 async def run_import(job: ImportJob) -> None:
-    """Do one round, or rounds without end while the import follows. Raises `ImportSourceError`."""
+    """Run one round, or repeat indefinitely in follow mode. Raises `ImportSourceError`."""
     throttle, is_first = ImportThrottle(job.runtime), True
     async with closing_source(await job.open_source()) as source:
         while True:
@@ -79,7 +79,7 @@ async def _import_messages(
 
     async def import_channels() -> None:
         for target in pending:
-            await asyncio.sleep(0)  # Thousands of threads without news need no other wait.
+            await asyncio.sleep(0)  # Unchanged threads never await, and there may be thousands.
             gaps = importer.incomplete_message_ids(target.id) if revisit else []
             await ChannelImporter(importer, throttle, target).run(cursors.get(target.id, 0), gaps)
 
@@ -99,9 +99,9 @@ async def _import_messages(
 
 
 async def _load_cursors(job: ImportJob) -> dict[int, int]:
-    """Return the ID after which each channel goes on.
+    """Return the message ID after which each channel resumes.
 
-    A bot has seen every message up to there, also in earlier runs. Files may have had gaps.
+    Bot imports reuse cursors from earlier runs. File imports cannot, because exports may have gaps.
     """
     metadata, run = job.runtime.metadata, job.run
     cursors: dict[int, int] = {}

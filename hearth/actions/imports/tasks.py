@@ -1,4 +1,4 @@
-"""The tasks of imports. The stored state decides their work, so any owner process can go on."""
+"""Background tasks for imports. They are driven by stored state, so any leader can resume them."""
 
 import asyncio
 import logging
@@ -21,19 +21,19 @@ from hearth.runtime.runtime import Runtime
 logger = logging.getLogger(__name__)
 
 ALERT_KEY = "import"
-"""The key of the alert about a stopped import."""
+"""The alert key for stopped imports."""
 
 DRAFT_TTL_MS = 24 * 3_600_000
-"""Time after which a check that nobody has started is deleted, with its token."""
+"""How long a checked but unstarted import and its token are kept."""
 
 CLEANUP_INTERVAL_S = 3600.0
 
 RETRY_DELAY_S = 5.0
-"""Pause before the next attempt, while a storage server is away."""
+"""Retry delay while a storage server is unavailable."""
 
 
 async def supervise_imports(runtime: Runtime) -> None:
-    """Go on with interrupted imports, and delete old checks. The tasks end with this one."""
+    """Resume interrupted imports and delete stale checks. Canceling this stops all import tasks."""
     runtime.imports.has_indexer = True
     try:
         while True:
@@ -58,7 +58,7 @@ async def _reconcile(runtime: Runtime) -> None:
 
 
 def start_import_task(runtime: Runtime, run: ImportRun) -> None:
-    """Start the task of a busy import, unless it has one."""
+    """Start a task for a busy import, unless one is running."""
     tasks = runtime.imports.tasks
     if run.state in BUSY_STATES and run.id not in tasks:
         tasks[run.id] = runtime.tasks.start(
@@ -68,14 +68,14 @@ def start_import_task(runtime: Runtime, run: ImportRun) -> None:
 
 
 async def stop_import_task(runtime: Runtime, import_id: int) -> None:
-    """End the task of an import. Its progress is stored afterwards."""
+    """Cancel an import's task, and wait until it has saved its progress."""
     if (task := runtime.imports.tasks.get(import_id)) is not None:
         task.cancel()
         await asyncio.wait([task])
 
 
 async def stop_import_tasks(runtime: Runtime) -> None:
-    """End the tasks of all imports. They go on at the next start."""
+    """Stop all import tasks. They resume at the next startup."""
     await asyncio.gather(*(stop_import_task(runtime, task) for task in list(runtime.imports.tasks)))
 
 
@@ -94,7 +94,7 @@ async def _run_with_retry(runtime: Runtime, import_id: int) -> None:
 
 
 async def _attempt(job: ImportJob) -> bool:
-    """Do an import's work, or store why it stops. Return False if another attempt must follow."""
+    """Run an import, or record why it stopped. Return False if it should be retried."""
     state, subject = job.run.state, ""
     try:
         await {ImportStatus.CHECKING: run_preflight, ImportStatus.UNDOING: undo_import}.get(

@@ -1,4 +1,4 @@
-"""Keeps an import slow enough for the people who chat meanwhile, and for disk and search index."""
+"""Throttles imports to protect chat latency, disk space and the search index."""
 
 import asyncio
 import os
@@ -13,30 +13,29 @@ from hearth.runtime.load import POLL_INTERVAL_S
 from hearth.runtime.runtime import Runtime
 
 IDLE_BATCH_SIZE, BUSY_BATCH_SIZE = 200, 25
-"""Work of one step with members or threads, in messages: on a quiet server, and in use."""
+"""Batch size for members and threads, in message equivalents: when idle, and when busy."""
 
 BUSY_MESSAGES_PER_S = 2_000
-"""Maximum speed while people use the server."""
+"""Maximum import rate while the server is in use."""
 
 FLUSH_MARGIN_S = 0.02
-"""Time at the end of a step in which its last entries wait for a flush."""
+"""Time reserved at the end of a batch for its last entries to be flushed."""
 
 DISK_CHECK_INTERVAL_S = 1.0
-"""Time between two looks at the disk."""
 
 MAX_INDEX_BACKLOG = 12_000
-"""Messages that the search index may be behind. New messages of people wait behind them."""
+"""How many messages the search index may lag. Live messages queue behind them."""
 
 INDEX_POLL_INTERVAL_S, INDEX_TIMEOUT_S = 0.05, 30.0
-"""Time between two looks at the search index, and after which an import goes on without it."""
+"""How often to poll the search index, and when to continue without it."""
 
 T = TypeVar("T")
 
 
 def available_import_bytes(runtime: Runtime) -> int | None:
-    """Return the disk space that imports may fill, or None if the server has no disk.
+    """Return the disk space available to imports, or None without a data directory.
 
-    The limit is that of the warning about a full disk, so people can still write afterwards.
+    Imports stop at the low disk warning threshold, so users can still post afterward.
     """
     settings = runtime.settings
     if settings.data is None:
@@ -47,15 +46,15 @@ def available_import_bytes(runtime: Runtime) -> int | None:
 
 
 class ImportThrottle:
-    """The pauses between the steps of one import."""
+    """Paces the batches of one import."""
 
     def __init__(self, runtime: Runtime) -> None:
         self._runtime = runtime
         self._disk_checked_at = time.monotonic()
         self._due = 0.0
-        """The time from which on the next step keeps the speed limit."""
+        """The earliest time at which the next batch stays within the rate limit."""
         self._unindexed: deque[tuple[int, int]] = deque()
-        """Journal rows that the index may lack, each with the messages since the one before."""
+        """Journal rows that may not be indexed yet, each with the message count since the last."""
         self._backlog = 0
 
     def require_disk_space(self) -> None:
@@ -64,7 +63,7 @@ class ImportThrottle:
             raise StorageFullError("The disk is nearly full.")
 
     async def wait(self, messages: int) -> None:
-        """Wait before a step with this number of messages. Raises `StorageFullError`."""
+        """Wait before a batch of this many messages. Raises `StorageFullError`."""
         now, calls = time.monotonic(), self._runtime.load
         if now - self._disk_checked_at >= DISK_CHECK_INTERVAL_S:
             self._disk_checked_at = now
@@ -76,9 +75,9 @@ class ImportThrottle:
         await calls.yield_if_due()
 
     async def spread(self, pieces: int) -> None:
-        """Wait before one of the step's last `pieces`, so that they fill its time evenly.
+        """Wait so that the batch's remaining `pieces` are spread evenly over its time slot.
 
-        A post takes the waiting entries along in its flush, and many of them would slow it down.
+        A live message flushes all pending entries with it, so a large backlog would slow it down.
         """
         spare_s = self._due - FLUSH_MARGIN_S - time.monotonic()
         if (gap_s := spare_s / pieces) > POLL_INTERVAL_S:
@@ -86,7 +85,7 @@ class ImportThrottle:
         await self._runtime.load.yield_if_due()
 
     async def batches(self, items: Sequence[T], cost: int) -> AsyncIterator[Sequence[T]]:
-        """Yield a few items at a time, each time after a rest. One item costs `cost` messages."""
+        """Yield items in throttled batches. Each item counts as `cost` messages."""
         start, calls = 0, self._runtime.load
         while some := items[
             start : start + (BUSY_BATCH_SIZE if calls.is_busy else IDLE_BATCH_SIZE) // cost
@@ -96,7 +95,7 @@ class ImportThrottle:
             start += len(some)
 
     async def record_written(self, messages: int) -> None:
-        """Note that messages are in the log, and wait if the search index is too far behind."""
+        """Record that messages are in the log, and wait if the search index is too far behind."""
         self._unindexed.append((self._runtime.log.last_row(), messages))
         self._backlog += messages
         row = 0
@@ -106,7 +105,7 @@ class ImportThrottle:
         await self._wait_for_index(row)
 
     async def wait_until_indexed(self) -> None:
-        """Wait until search finds everything that was written."""
+        """Wait until everything written so far is searchable."""
         row = self._unindexed[-1][0] if self._backlog else 0
         self._unindexed.clear()
         self._backlog = 0

@@ -1,4 +1,4 @@
-"""Undoes an import: deletes its community, with messages, files and unclaimed authors."""
+"""Undoes an import: deletes its guild, with messages, files and unclaimed authors."""
 
 from hearth.actions.imports.job import ImportJob
 from hearth.actions.imports.ledger import get_creating_import_id, load_imported_message_ids
@@ -13,19 +13,19 @@ from hearth.runtime.maintenance import finish_purges
 from hearth.runtime.runtime import Runtime
 
 MAX_COUNTED_MESSAGES = 100_000
-"""Messages of people after which the preview of an undo stops counting."""
+"""The undo preview stops counting local messages at this number."""
 
 
 async def undo_import(job: ImportJob) -> None:
-    """Delete the community of an import. A repetition after a crash goes on with the rest."""
+    """Delete an import's guild. Safe to rerun after a crash."""
     runtime, run = job.runtime, job.run
     if (guild_id := await _get_created_guild_id(runtime, run)) is not None:
         try:
             await dispatch(runtime, OPERATIONS["delete_guild"], OPERATOR, {"guild_id": guild_id})
         except ApiError as exc:
-            if exc.error is not UNKNOWN_GUILD:  # Its owner was faster.
+            if exc.error is not UNKNOWN_GUILD:  # The owner may have deleted it first.
                 raise
-    # The same IDs can come again, so nothing of them may be left when the undo ends.
+    # The same IDs can be imported again, so no trace of them may remain.
     await finish_purges(runtime)
     if runtime.search.index is not None:
         await search.prune_deleted_channels(runtime)
@@ -33,12 +33,12 @@ async def undo_import(job: ImportJob) -> None:
 
 
 async def _get_created_guild_id(runtime: Runtime, run: ImportRun) -> int | None:
-    """Return the community of an import, if it exists and this import has created it."""
+    """Return the guild of an import, if it exists and this import has created it."""
     return run.guild_id if await get_creating_import_id(runtime, run) == run.id else None
 
 
 async def count_added_since_import(runtime: Runtime, run: ImportRun) -> ImportUndoPreview:
-    """Count the members and messages that people have added to an import's community."""
+    """Count the members and messages that users have added to an import's guild."""
     guild_id = await _get_created_guild_id(runtime, run)
     snapshot = None if guild_id is None else (await runtime.load_aggregate(guild_id)).snapshot
     if guild_id is None or snapshot is None:

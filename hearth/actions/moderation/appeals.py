@@ -1,4 +1,4 @@
-"""Appeals against bans, and each person's view of their own bans and reports."""
+"""Ban appeals, and each user's view of their own bans and reports."""
 
 from collections.abc import Sequence
 from contextlib import suppress
@@ -45,13 +45,13 @@ from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import AuditDraft, GuildScope, HumanScope
 
 APPEAL_COOLDOWN_MS = 30 * 24 * 3_600_000
-"""Time after a denial from which a person can appeal again."""
+"""How long a user must wait to appeal again after a denial."""
 
 ACCEPTED, DENIED = "accepted", "denied"
 
 
 class NonMemberScope(GuildScope):
-    """For people outside the guild `guild_id`. They have no permissions there."""
+    """Admits users who need not be members of `guild_id`, with no permissions there."""
 
     def authorize(self) -> None:
         if self.caller.kind != "user":
@@ -62,7 +62,7 @@ class NonMemberScope(GuildScope):
         self.snapshot, self.member, self._permissions = snapshot, None, 0
 
 
-# Operations of the people concerned
+# User operations
 
 
 @operation("GET", "/users/@me/cases", rate=Rate(20, per=10))
@@ -72,7 +72,7 @@ async def get_my_cases(scope: HumanScope) -> MyCasesObject:
 
 
 async def get_user_cases(runtime: Runtime, user_id: int) -> MyCasesObject:
-    """Return a person's reports and bans. A ban that an appeal has lifted stays for 30 days."""
+    """Return a user's reports and bans. Bans lifted on appeal stay listed for 30 days."""
     metadata, wall_ms = runtime.metadata, runtime.wall_ms()
     reports, bans = (
         await metadata.list_reports_by_user(user_id),
@@ -118,7 +118,7 @@ async def ack_my_cases(scope: HumanScope) -> None:
     if direct := [replace(case, seen=True) for case in unseen if case.guild_id is None]:
         await runtime.write(direct)
     for guild_id in {case.guild_id for case in unseen if case.guild_id}:
-        with suppress(ApiError):  # The guild was deleted meanwhile. Or the outcome stays unread.
+        with suppress(ApiError):  # The guild is gone, or the outcome just stays unread.
             params = {"guild_id": guild_id, "user_id": me}
             await dispatch(runtime, OPERATIONS["mark_cases_seen"], SYSTEM, params)
     if unseen:
@@ -127,7 +127,7 @@ async def ack_my_cases(scope: HumanScope) -> None:
 
 @operation(name="mark_cases_seen", commits=True)
 async def mark_cases_seen(scope: GuildScope, user_id: int) -> None:
-    """Mark a person's outcomes in one guild as read, under the lock that decisions take."""
+    """Mark a user's case outcomes in one guild as read, under the same lock as decisions."""
     unseen = await _list_unseen(scope.runtime, user_id)
     await scope.runtime.write(
         [replace(e, seen=True) for e in unseen if e.guild_id == scope.guild.id]
@@ -163,35 +163,35 @@ async def appeal_ban(scope: NonMemberScope, body: AppealCreate) -> MyAppealObjec
 
 
 def _latest_appeal(appeals: Sequence[Appeal], ban: Ban) -> Appeal | None:
-    """Return the last appeal against a ban, of a person's appeals."""
+    """Return the user's most recent appeal against this ban."""
     return next((e for e in appeals if (e.guild_id, e.ban_id) == (ban.guild_id, ban.id)), None)
 
 
 def _can_appeal(last: Appeal | None, wall_ms: int) -> bool:
-    # After an accepted appeal, the ban stands only if somebody has undone the decision.
+    # After an accepted appeal, the ban stands only if someone has undone the decision.
     if last is None or last.state == ACCEPTED:
         return True
     return last.decided_at_ms is not None and last.decided_at_ms + APPEAL_COOLDOWN_MS <= wall_ms
 
 
 def my_appeal_object(appeal: Appeal) -> MyAppealObject:
-    """Return an appeal as its author sees it."""
+    """Serialize an appeal for its author."""
     return MyAppealObject(**case_fields(appeal), text=appeal.text, seen=appeal.seen)
 
 
-# Operations of moderators
+# Moderator operations
 
 
 @operation("GET", "/guilds/{guild_id}/appeals", needs=P.BAN_MEMBERS)
 async def list_appeals(scope: GuildScope, query: QueueQuery) -> list[AppealObject]:
-    """Return the open or decided appeals of a guild, the newest first."""
+    """Return the open or decided appeals of a guild, newest first."""
     return await load_appeals(scope.runtime, scope.guild.id, query)
 
 
 async def load_appeals(
     runtime: Runtime, guild_id: int | None, query: QueueQuery
 ) -> list[AppealObject]:
-    """Return a page of the appeals of a guild, or of all guilds for None."""
+    """Return a page of a guild's appeals, or of all appeals if `guild_id` is None."""
     before = MAX_ID if query.before is None else query.before
     return await _serialize_appeals(
         runtime, await runtime.metadata.list_appeals(guild_id, query.limit, before, query.decided)
@@ -236,7 +236,7 @@ async def decide_appeal(scope: GuildScope, appeal_id: int, body: AppealDecision)
 
 
 async def _get_active_ban(runtime: Runtime, appeal: Appeal) -> Ban | None:
-    """Return the ban that an appeal is against, if it still stands."""
+    """Return the appealed ban, if it is still in effect."""
     bans = await runtime.metadata.bans_for_users(appeal.guild_id, [appeal.user_id])
     return next((ban for ban in bans if ban.id == appeal.ban_id), None)
 

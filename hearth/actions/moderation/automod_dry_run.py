@@ -1,4 +1,4 @@
-"""The dry run of an automod rule: what it would have caught, without saving or doing anything."""
+"""Dry runs of automod rules, which show what a rule would match without side effects."""
 
 import asyncio
 from collections.abc import Sequence
@@ -42,7 +42,6 @@ SAMPLE_SIZE = 1000
 """Number of messages that a dry run reads."""
 
 MAX_LISTED_MATCHES = 100
-"""Maximum catches in the reply."""
 
 _PAGE_SIZE = 50
 
@@ -77,7 +76,7 @@ async def _scan_messages(
     )
     posts: list[tuple[Message, AutomodPost]] = []
     for message in reversed(messages):
-        # People who have left count as members without roles.
+        # Users who have left count as members without roles.
         member = snapshot.members.get(message.author_id) or Member(
             guild_id=rule.guild_id, user_id=message.author_id, joined_at_ms=created_ms(message.id)
         )
@@ -130,9 +129,9 @@ def _readable_channels(scope: GuildScope) -> list[Channel]:
 
 
 async def _load_recent_messages(scope: GuildScope, channel_ids: Sequence[int]) -> list[Message]:
-    """Return the newest messages of some channels together, the newest first."""
+    """Return the most recent messages across several channels, newest first."""
     log = scope.runtime.log
-    # For each channel, the newest ID that is not taken yet; negative, for a heap of the highest.
+    # The newest unread ID per channel, negated because heapq is a min-heap.
     heads = [
         (-last, channel_id)
         for channel_id in channel_ids

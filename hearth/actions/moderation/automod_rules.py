@@ -50,7 +50,7 @@ _ALERT_CHANNEL_TYPES = (ChannelType.GUILD_TEXT, ChannelType.GUILD_ANNOUNCEMENT)
 
 @operation("GET", RULES_PATH, needs=P.MANAGE_GUILD, anywhere=True)
 async def list_auto_moderation_rules(scope: GuildScope) -> list[RuleObject]:
-    """Return the automod rules of a guild."""
+    """Return a guild's automod rules."""
     return [rule_object(rule) for rule in scope.snapshot.automod_rules.values()]
 
 
@@ -79,13 +79,13 @@ async def create_auto_moderation_rule(scope: GuildScope, body: RuleCreate) -> Ru
 async def update_auto_moderation_rule(
     scope: GuildScope, rule_id: int, body: RulePatch
 ) -> RuleObject:
-    """Change an automod rule. `trigger_metadata` and `actions` are replaced as a whole."""
+    """Update an automod rule. `trigger_metadata` and `actions` are replaced as a whole."""
     before = _get_rule(scope, rule_id)
     after = _apply_fields(before, body)
     if body.name is not UNSET:
         after = replace(after, name=body.name)
     problems = list(_rule_problems(scope, before, after, body))
-    # A rule whose patterns have begun to fail can still be turned off.
+    # A rule whose patterns no longer compile can still be disabled.
     if body.trigger_metadata is not UNSET:
         await compile_matcher(after, problems)
     elif problems:
@@ -99,7 +99,7 @@ async def update_auto_moderation_rule(
 
 @operation("DELETE", RULE_PATH, needs=P.MANAGE_GUILD, commits=True, rate=_WRITE_RATE)
 async def delete_auto_moderation_rule(scope: GuildScope, rule_id: int) -> None:
-    """Delete an automod rule. Members whose names it blocked are free again."""
+    """Delete an automod rule. Members it quarantined for their names are released."""
     rule = _get_rule(scope, rule_id)
     await _commit(scope, rule, None, AuditAction.AUTO_MODERATION_RULE_DELETE, RuleDeleted(rule))
 
@@ -112,7 +112,7 @@ def _get_rule(scope: GuildScope, rule_id: int) -> AutomodRule:
 
 
 def build_rule(scope: GuildScope, body: RuleCreate) -> AutomodRule:
-    """Return the rule that a request describes, unchecked."""
+    """Build a rule from a request, without validating it."""
     rule = AutomodRule(
         id=scope.runtime.make_id(),
         guild_id=scope.guild.id,
@@ -140,7 +140,7 @@ def _apply_fields(rule: AutomodRule, body: RuleFields) -> AutomodRule:
 
 
 def _trigger_fields(trigger: int, metadata: TriggerMetadata) -> dict[str, Any]:
-    """Return the fields of a rule that its trigger takes from a request."""
+    """Return the rule fields that apply to this trigger type."""
     if trigger == Trigger.SPAM:
         return {}
     if trigger == Trigger.MENTION_SPAM:
@@ -156,15 +156,15 @@ def _trigger_fields(trigger: int, metadata: TriggerMetadata) -> dict[str, Any]:
     return {**allowed, "keywords": keywords, "patterns": patterns}
 
 
-# Checks
+# Validation
 
 
 def _rule_problems(
     scope: GuildScope, before: AutomodRule | None, rule: AutomodRule, body: RuleCreate | RulePatch
 ) -> Iterator[FormProblem]:
-    """Yield what is wrong with a rule, apart from its patterns. A timeout needs its permission."""
+    """Yield a rule's validation errors, except for patterns. Timeouts require MODERATE_MEMBERS."""
     if before is None or rule != replace(before, enabled=False):
-        # Turning a rule off is the one change that can time out nobody new.
+        # Disabling a rule is the only change that cannot cause new timeouts.
         scope.require(P.MODERATE_MEMBERS if rule.find_action(ActionType.TIMEOUT) else 0)
     if body.trigger_type not in (UNSET, rule.trigger_type):
         yield ("trigger_type",), "AUTO_MODERATION_TRIGGER_TYPE_FIXED", "Cannot be changed."
@@ -213,7 +213,7 @@ def _action_problems(
 async def compile_matcher(
     rule: AutomodRule, problems: Sequence[FormProblem] = ()
 ) -> KeywordMatcher:
-    """Return the compiled words of a rule; refuse with `problems` and those of its patterns."""
+    """Compile a rule's matcher. Raises with `problems` plus any pattern errors."""
 
     def build() -> KeywordMatcher:
         found = list(problems)
@@ -244,7 +244,7 @@ async def _commit(
     action: AuditAction,
     event: Event,
 ) -> None:
-    """Commit the change of a rule, with the members whom it holds back or frees."""
+    """Commit a rule change together with the members it quarantines or releases."""
     rule = after or before
     assert rule is not None
     members: list[Member] = []
@@ -272,7 +272,7 @@ def _audit_fields(rule: AutomodRule | None) -> dict[str, Any]:
 
 
 async def _recheck_members(scope: GuildScope, rules: Sequence[AutomodRule]) -> list[Member]:
-    """Return the members whose hold changes under `rules`. No alerts: the dry run showed them."""
+    """Return the members whose hold changes. Sends no alerts, since the dry run lists them."""
     changed: list[Member] = []
     for number, member in enumerate(list(scope.snapshot.members.values()), 1):
         after = with_hold(member, await find_profile_violation(scope, member, rules))

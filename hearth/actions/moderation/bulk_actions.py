@@ -1,4 +1,4 @@
-"""One action on many members, with the rules and audit entries of the single operations."""
+"""Bulk member actions, with the same rules and audit entries as the individual operations."""
 
 from hearth.actions.guilds.bans import bulk_ban_users_from_guild
 from hearth.actions.guilds.members import delete_guild_member, update_guild_member
@@ -31,12 +31,12 @@ REQUIRED_PERMISSIONS = {
     "flag": 0,
     "unflag": 0,
 }
-"""The permission for each action, beyond being a moderator."""
+"""The permission that each action requires, in addition to being a moderator."""
 
 
 @operation("POST", "/guilds/{guild_id}/members/actions", commits=True, rate=Rate(10, per=10))
 async def act_on_guild_members(scope: ModeratorScope, body: MembersAction) -> MembersActionObject:
-    """Time out, kick, ban or flag up to 200 people, or change a role. The reply names failures."""
+    """Time out, kick, ban, flag or change a role for up to 200 users, and list any failures."""
     scope.require(REQUIRED_PERMISSIONS[body.action])
     if body.action == "ban":
         return await _ban(scope, body)
@@ -44,7 +44,7 @@ async def act_on_guild_members(scope: ModeratorScope, body: MembersAction) -> Me
     flagged = await scope.runtime.metadata.get_flagged_user_ids(scope.guild.id)
     for user_id in dict.fromkeys(body.user_ids):
         try:
-            # The step before can have changed roles and channels, and the caller's own rights.
+            # The previous action may have changed roles, channels or the caller's permissions.
             scope.authorize()
             scope.require(REQUIRED_PERMISSIONS[body.action])
             await _apply_action(scope, user_id, body, flagged)
@@ -60,7 +60,7 @@ def _failure(user_id: int, error: ErrorSpec) -> BulkActionFailure:
 
 
 async def _ban(scope: GuildScope, body: MembersAction) -> MembersActionObject:
-    """Ban in one commit, so that one pass over the channels deletes the messages of all."""
+    """Ban in one commit, so that a single pass over the channels deletes everyone's messages."""
     bulk = BulkBan(user_ids=body.user_ids, delete_message_seconds=body.delete_message_seconds)
     try:
         done = (await bulk_ban_users_from_guild(scope, bulk)).banned_users
@@ -95,7 +95,7 @@ async def _apply_action(
 
 
 async def _set_flag(scope: GuildScope, user_id: int, before: bool, after: bool) -> None:
-    """Set or remove the flag on another person."""
+    """Set or remove the flag on another user."""
     if user_id == scope.caller.user_id:
         raise ApiError(MISSING_PERMISSIONS)
     await get_known_user(scope, user_id)

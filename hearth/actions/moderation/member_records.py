@@ -1,4 +1,4 @@
-"""The panel for a person: their names, their invite, earlier actions, and notes of moderators."""
+"""A user's moderation record: former names, join source, past actions and moderator notes."""
 
 from hearth.actions.guilds.audit_log_reader import readable_entries
 from hearth.actions.moderation.member_search import get_last_active
@@ -32,15 +32,15 @@ from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import AuditDraft, GuildScope
 
 MAX_NOTES = 100
-"""Maximum notes about one person in a guild."""
+"""Maximum number of notes about one user in a guild."""
 
 MAX_ACTIONS = 100
-"""Number of the latest audit entries about a person that the panel reads."""
+"""Number of recent audit log entries included in a record."""
 
 
 @operation("GET", "/guilds/{guild_id}/people/{user_id}", rate=Rate(30, per=10))
 async def get_guild_person(scope: ModeratorScope, user_id: int) -> MemberRecordObject:
-    """Return what the moderators of a guild know of a person, who need not be a member."""
+    """Get a user's moderation record in a guild. The user need not be a member."""
     runtime, metadata, guild_id = scope.runtime, scope.runtime.metadata, scope.guild.id
     user = await get_known_user(scope, user_id)
     arrival = await metadata.get_join_source(guild_id, user_id)
@@ -74,7 +74,7 @@ async def get_guild_person(scope: ModeratorScope, user_id: int) -> MemberRecordO
     return MemberRecordObject(
         user=user_object(user),
         member=None if member is None else member_object(member, user),
-        # The activity of other people on this server is not the guild's business.
+        # Do not reveal the activity of non-members.
         last_active=None if member is None else active.get(user_id),
         signals=signals.for_user(user_id, member),
         banned=banned,
@@ -94,7 +94,7 @@ async def get_guild_person(scope: ModeratorScope, user_id: int) -> MemberRecordO
 async def create_moderator_note(
     scope: ModeratorScope, user_id: int, body: NoteCreate
 ) -> ModeratorNoteObject:
-    """Add a note about a person, which all moderators except that person can read."""
+    """Add a note about a user, which all moderators except that user can read."""
     await get_known_user(scope, user_id)
     if len(await _load_notes(scope, user_id)) >= MAX_NOTES:
         raise ApiError(MAX_MODERATOR_NOTES)
@@ -105,7 +105,7 @@ async def create_moderator_note(
         author_id=scope.caller.user_id,
         content=body.content.strip(),
     )
-    # The text stays out of the audit log, which the person may be able to read.
+    # The text stays out of the audit log, which the user may be able to read.
     added = FieldChange("note_id", None, str(note.id))
     await scope.commit(
         store_only=[note], audit=[AuditDraft(AuditAction.MEMBER_UPDATE, user_id, [added])]
@@ -115,7 +115,7 @@ async def create_moderator_note(
 
 @operation("DELETE", "/guilds/{guild_id}/people/{user_id}/notes/{note_id}", commits=True)
 async def delete_moderator_note(scope: ModeratorScope, user_id: int, note_id: int) -> None:
-    """Delete one's own note. The owner of the guild can delete the notes of others too."""
+    """Delete your own note. The guild owner can delete any note."""
     note = next((each for each in await _load_notes(scope, user_id) if each.id == note_id), None)
     if note is None:
         raise ApiError(UNKNOWN_MODERATOR_NOTE)
@@ -128,7 +128,7 @@ async def delete_moderator_note(scope: ModeratorScope, user_id: int, note_id: in
 
 
 async def _load_notes(scope: GuildScope, user_id: int) -> list[ModeratorNote]:
-    """Return the notes about a person; raise 50013 for that person."""
+    """Return the notes about a user. Raises 50013 if that user is the caller."""
     if user_id == scope.caller.user_id:
         raise ApiError(MISSING_PERMISSIONS)
     return await scope.runtime.metadata.list_moderator_notes(scope.guild.id, user_id)
@@ -144,7 +144,7 @@ async def get_known_user(scope: GuildScope, user_id: int) -> User:
 
 
 async def export_moderation_data(runtime: Runtime, user_id: int) -> dict[str, object]:
-    """Return for a data export what moderators can look up of a person, and the person's notes."""
+    """Return a user's moderation data and the notes they wrote, for their data export."""
     metadata = runtime.metadata
     day = (await metadata.get_last_seen_days([user_id])).get(user_id)
     return {

@@ -1,4 +1,4 @@
-"""The members page: search, filters and pages over the members in memory."""
+"""Member search for moderators: filters and paginates the in-memory member list."""
 
 import asyncio
 from collections.abc import AsyncIterator, Callable, Iterable, Sequence
@@ -25,16 +25,16 @@ from hearth.core.users.models import User
 from hearth.runtime.scopes import GuildScope
 
 MemberFilter = Callable[[Sequence[Member]], list[Member]]
-"""Return those of some members who fit. A call for each member would take twice as long."""
+"""Filters a batch of members. One call per member would take twice as long."""
 
 _sort_key: Callable[[Member], tuple[int, int]] = attrgetter("joined_at_ms", "user_id")
 
 
 @operation("GET", "/guilds/{guild_id}/members/find", rate=Rate(30, per=10))
 async def find_guild_members(scope: ModeratorScope, query: RosterQuery) -> RosterObject:
-    """Return members by name, role, time of joining, last activity and signals; for moderators.
+    """Search members by name, role, join date, last activity and signals. Moderators only.
 
-    The search finds any part of a present or former name, and user IDs.
+    The query matches user IDs and any part of a current or former name.
     """
     await require_members_intent(scope)
     signals = await load_signals(scope)
@@ -70,9 +70,9 @@ def _attribute_filters(scope: GuildScope, query: RosterQuery) -> Iterable[Member
 
 
 async def _search_user_names(users: Sequence[User], text: str) -> set[int]:
-    """Return the IDs of the users with `text` in a name. Other work runs in between.
+    """Return the IDs of users whose name contains `text`, yielding to the event loop.
 
-    A pass over all users is faster than finding the user of each member.
+    Scanning all users is faster than looking up each member's user.
     """
     found: set[int] = set()
     for start in range(0, len(users), SEARCH_BATCH_SIZE):
@@ -93,13 +93,13 @@ def _name_filter(text: str, also: set[int]) -> MemberFilter:
 
 
 async def inactivity_filter(scope: GuildScope, days: int) -> MemberFilter:
-    """Return the filter for members who neither joined nor used the server in the last `days`.
+    """Return a filter for members who neither joined nor were active in the last `days`.
 
-    Whole days count, so these members have been away for at least this long.
+    Activity is tracked in whole days, so matches have been inactive for at least that long.
     """
     runtime = scope.runtime
     since_day = today(runtime) - days
-    # Read first: these users leave the set once their visits are saved, which can happen below.
+    # Copy first, because users leave this set when it is flushed, possibly during the await.
     unsaved = set(runtime.activity.visitors)
     saved = await runtime.metadata.get_active_member_ids(scope.guild.id, since_day)
     since_ms = since_day * DAY_MS
@@ -134,8 +134,8 @@ async def get_last_active(scope: GuildScope, user_ids: Sequence[int]) -> dict[in
 async def filter_members(
     scope: GuildScope, filters: Sequence[MemberFilter], *, backwards: bool = False
 ) -> AsyncIterator[list[Member]]:
-    """Yield the members who fit all filters, in parts. Other work runs between two parts."""
-    # A copy, because members can join and leave meanwhile.
+    """Yield the members that match all filters in batches, letting other tasks run in between."""
+    # A copy, because members can join and leave in the meantime.
     all_members = scope.snapshot.members.values()
     members = list(reversed(all_members) if backwards else all_members)
     for start in range(0, len(members), SEARCH_BATCH_SIZE):
@@ -153,7 +153,7 @@ async def build_member_page(
     signals: MemberSignals,
     text: str = "",
 ) -> RosterObject:
-    """Return one page of the members who fit all filters. `text` is the folded search."""
+    """Return one page of matching members. `text` is the normalized search query."""
     page, total = await _select_page(scope, filters, query)
     has_more, page = len(page) > query.limit, page[: query.limit]
     ids = [each.user_id for each in page]
@@ -184,12 +184,12 @@ async def build_member_page(
 async def _select_page(
     scope: GuildScope, filters: Sequence[MemberFilter], query: MemberPageQuery
 ) -> tuple[list[Member], int]:
-    """Return the members of a page and the one after them, and the number of all who fit."""
+    """Return a page of members plus one extra, and the total number of matches."""
     newest = query.order == "newest"
     after = None if query.after is None else tuple(map(int, query.after.split("-")))
     page: list[Member] = []
     total = 0
-    # Members are roughly in the order of joining, so the first parts decide most of the page.
+    # Members are roughly in join order, so the first batches determine most of the page.
     async for part in filter_members(scope, filters, backwards=newest):
         total += len(part)
         batch = part

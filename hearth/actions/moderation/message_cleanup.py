@@ -1,4 +1,4 @@
-"""Deletes what one person wrote lately: "delete the last hour"."""
+"""Bulk-deletes a user's recent messages."""
 
 from hearth.actions.messages.bulk_delete import channels_active_since, run_shielded, sweep_channel
 from hearth.actions.messages.undo import begin_deletion
@@ -16,7 +16,7 @@ from hearth.runtime.scopes import AuditDraft, GuildScope
 
 @operation("POST", "/guilds/{guild_id}/messages/bulk-delete", rate=Rate(20, per=10))
 async def delete_recent_messages(scope: GuildScope, body: RecentMessagesDelete) -> DeletedObject:
-    """Delete a user's messages of the last `seconds`, wherever the caller has MANAGE_MESSAGES."""
+    """Delete a user's messages from the last `seconds`, wherever the caller has MANAGE_MESSAGES."""
     runtime = scope.runtime
     oldest = first_id(runtime.wall_ms() - body.seconds * 1000)
     ids = await channels_active_since(scope, oldest)
@@ -35,7 +35,7 @@ async def delete_recent_messages(scope: GuildScope, body: RecentMessagesDelete) 
 
 
 async def _delete(scope: GuildScope, channel_ids: list[int], user_id: int, oldest: int) -> int:
-    """Return the number of deleted messages. Alerts of automod only name the user as author."""
+    """Return the number deleted. Automod alerts list the user as author, but are kept."""
 
     def wanted(message: Message) -> bool:
         return message.author_id == user_id and message.type != MessageType.AUTO_MODERATION_ACTION

@@ -1,4 +1,4 @@
-"""Tries a change of permissions without saving it: who gains and loses sight of which channels."""
+"""Previews a permission change: who would gain or lose access to which channels."""
 
 import asyncio
 from collections import ChainMap
@@ -32,10 +32,10 @@ from hearth.core.visibility import VisibilityIndex, build_visibility, cohort_key
 from hearth.runtime.scopes import GuildScope
 
 MAX_SAMPLE_MEMBERS = 20
-"""Maximum members that an effect names."""
+"""Maximum number of members listed per effect."""
 
 COHORT_BATCH_SIZE = 200
-"""Number of new sets of roles that are compared in one step of the event loop."""
+"""Distinct role sets compared before yielding to the event loop."""
 
 
 class _Group(Struct):
@@ -47,25 +47,25 @@ class _Group(Struct):
 
 
 _Groups = dict[int, _Group]
-"""Groups by their set of channels, as bits of the views."""
+"""Groups keyed by their channel bitmask."""
 
 
 @operation("POST", "/guilds/{guild_id}/permissions/dry-run", rate=Rate(20, per=10))
 async def dry_run_permissions(
     scope: GuildScope, body: PermissionDryRunForm
 ) -> PermissionDryRunObject:
-    """Return who would gain and lose sight of channels by a change. Needs MANAGE_ROLES.
+    """Preview who would gain or lose channel visibility. Requires MANAGE_ROLES.
 
-    Nothing is saved. The reply leaves out the channels that the caller does not see now.
+    Nothing is saved. Channels that the caller cannot currently view are omitted.
     """
-    # Threads follow their channels, so they need no lines of their own.
+    # Threads inherit from their channels, so they need no separate entries.
     before = replace(scope.snapshot, threads={}, archived={})
     changed: dict[int, Member] = {}
     if body.change in ("overwrites", "sync"):
         after = _simulate_overwrites(scope, before, body)
     else:
         after = _simulate_role_change(scope, before, body, changed)
-    # The views of capped bots read the roles of their sponsors.
+    # The visibility of capped bots depends on their sponsors' roles.
     members = cast("dict[int, Member]", ChainMap(changed, before.members))
     visibility = build_visibility(before), build_visibility(replace(after, members=members))
     gains, losses = await _diff_visibility(scope, *visibility, changed)
@@ -78,7 +78,7 @@ async def dry_run_permissions(
 def _simulate_role_change(
     scope: GuildScope, before: Snapshot, body: PermissionDryRunForm, changed: dict[int, Member]
 ) -> Snapshot:
-    """Return the guild after a change of a role. Members with other roles go into `changed`."""
+    """Return the snapshot after a role change, and add modified members to `changed`."""
     scope.require(P.MANAGE_ROLES)
     role = scope.get_role(body.role_id or 0, UNKNOWN_ROLE)
     require_role_below_caller(scope, role)
@@ -107,7 +107,7 @@ def _simulate_role_change(
 def _simulate_overwrites(
     scope: GuildScope, before: Snapshot, body: PermissionDryRunForm
 ) -> Snapshot:
-    """Return the guild after a channel, and those synced with it, got other overwrites."""
+    """Return the snapshot with new overwrites on a channel and the channels synced to it."""
     channel = _get_visible_channel(scope, body.channel_id)
     if not scope.permissions_in(channel) & P.MANAGE_ROLES:
         raise missing_permissions(P.MANAGE_ROLES)
@@ -122,7 +122,7 @@ def _simulate_overwrites(
 
 
 def _get_visible_channel(scope: GuildScope, channel_id: int | None) -> Channel:
-    """Return a channel of the guild. A hidden one is as unknown as one that does not exist."""
+    """Return a guild channel. Hidden channels are reported as unknown."""
     channel = scope.snapshot.channels.get(channel_id or 0)
     if channel is None or not scope.permissions_in(channel) & P.VIEW_CHANNEL:
         raise ApiError(UNKNOWN_CHANNEL)
@@ -132,7 +132,7 @@ def _get_visible_channel(scope: GuildScope, channel_id: int | None) -> Channel:
 async def _diff_visibility(
     scope: GuildScope, before: VisibilityIndex, after: VisibilityIndex, changed: dict[int, Member]
 ) -> tuple[_Groups, _Groups]:
-    """Return the groups that gain channels and those that lose some. Each cohort is asked once."""
+    """Return the groups that gain and lose channels. Each cohort is evaluated once."""
     guild, caller = scope.guild, scope.member
     visible = (
         before.all_channels
@@ -176,7 +176,7 @@ async def _diff_visibility(
 async def _build_effects(
     scope: GuildScope, visibility: VisibilityIndex, groups: _Groups
 ) -> list[VisibilityChangeObject]:
-    """Return one effect for each set of channels that concerns the same members."""
+    """Return one effect for each set of channels that affects the same members."""
     channels: dict[tuple[int, ...], list[str]] = {}
     for index, channel_id in enumerate(visibility.channel_ids):
         if affected := tuple(bits for bits in groups if bits >> index & 1):

@@ -1,4 +1,4 @@
-"""Removes members who have been away (Discord reference, "Guild resource")."""
+"""Prunes inactive members (Discord reference, "Guild resource")."""
 
 from collections.abc import Sequence
 from functools import cache
@@ -31,7 +31,7 @@ from hearth.runtime.scopes import AuditDraft, GuildScope
 REQUIRED_PERMISSIONS = P.KICK_MEMBERS | P.MANAGE_GUILD
 
 BATCH_SIZE = 500
-"""Maximum members in one commit. Each commit has an audit entry of its own."""
+"""Maximum number of members in one commit. Each commit has an audit entry of its own."""
 
 
 @operation("GET", "/guilds/{guild_id}/prune", needs=REQUIRED_PERMISSIONS, rate=Rate(10, per=10))
@@ -61,9 +61,9 @@ async def list_prunable_members(scope: GuildScope, query: PrunedMembersQuery) ->
     rate=Rate(5, per=60),
 )
 async def prune_guild(scope: GuildScope, body: PruneBody) -> PruneObject:
-    """Remove people of lower rank who have not used the server for some days.
+    """Remove lower-ranked members who have been inactive for `days`.
 
-    People with a role stay, unless `include_roles` lists all their roles.
+    Members with roles are kept, unless `include_roles` lists all their roles.
     """
     days = body.days or DEFAULT_DAYS
     filters = await _prune_filters(scope, days, parse_role_ids(body.include_roles))

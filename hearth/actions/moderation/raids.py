@@ -1,4 +1,4 @@
-"""Raid protection for moderators: pauses of invites and DMs, the settings, and the queue."""
+"""Raid protection operations: invite and DM pauses, settings, and the join queue."""
 
 from collections.abc import Sequence
 from typing import Any
@@ -37,20 +37,20 @@ from hearth.core.serialization import parse_timestamp, timestamp
 from hearth.runtime.scopes import AuditDraft, GuildScope
 
 MAX_PAUSE_MS = DAY_MS + 5 * MINUTE_MS
-"""Maximum length of a pause: a day, and some minutes for clients whose clock is ahead."""
+"""One day, plus a few minutes for client clock skew."""
 
 LOOKBACK_MS = 10 * MINUTE_MS
-"""An alarm raised by hand also holds back the people who joined this long before."""
+"""A manual alarm also queues members who joined within this period."""
 
 ALARM_COOLDOWN_MS = HOUR_MS
-"""Time without an alarm after a moderator has let the whole queue in."""
+"""How long alarms are suppressed after a moderator admits the whole queue."""
 
 _TIMESTAMP_FIELDS = {
     "invites_disabled_until": "invites_disabled_until_ms",
     "dms_disabled_until": "dms_disabled_until_ms",
     "raid_protection_until": "raid_until_ms",
 }
-"""The guild's fields with times, by their key in the audit log."""
+"""The guild's timestamp fields, by audit log key."""
 
 
 @operation("PUT", "/guilds/{guild_id}/incident-actions", needs=P.MANAGE_GUILD, commits=True)
@@ -75,7 +75,7 @@ async def update_guild_incident_actions(
         if after.invites_disabled_until_ms is None:
             after = _without_alarm(scope, after)
         elif after.invites_disabled_until_ms == before.raid_until_ms:
-            # A client has sent back the time of the alarm, which the guild shows in this field.
+            # The client echoed the alarm's end time, which the guild reports in this field.
             after = replace(after, invites_disabled_until_ms=before.invites_disabled_until_ms)
     if await _save(scope, after):
         until_ms = max(after.invites_disabled_until_ms or 0, after.dms_disabled_until_ms or 0)
@@ -91,7 +91,7 @@ async def update_guild_incident_actions(
 
 @operation("GET", "/guilds/{guild_id}/raid-protection")
 async def get_raid_protection(scope: GuildScope) -> RaidProtectionObject:
-    """Return the settings and the state of raid protection, with KICK_MEMBERS or MANAGE_GUILD."""
+    """Get raid protection settings and status. Requires KICK_MEMBERS or MANAGE_GUILD."""
     if not scope.permissions & (P.KICK_MEMBERS | P.MANAGE_GUILD):
         raise ApiError(MISSING_PERMISSIONS)
     return _serialize_protection(scope)
@@ -101,7 +101,7 @@ async def get_raid_protection(scope: GuildScope) -> RaidProtectionObject:
 async def update_raid_protection(
     scope: GuildScope, body: RaidProtectionPatch
 ) -> RaidProtectionObject:
-    """Change the settings of raid protection, or raise or end the alarm by hand."""
+    """Update raid protection settings, or manually start or end the alarm."""
     guild, now = scope.guild, scope.runtime.wall_ms()
     if body.enabled is not UNSET:
         guild = replace(guild, raid_protection=body.enabled)
@@ -115,7 +115,7 @@ async def update_raid_protection(
 
 @operation("GET", "/guilds/{guild_id}/raid-queue", needs=P.KICK_MEMBERS)
 async def list_raid_queue(scope: GuildScope) -> list[MemberObject]:
-    """Return the members who wait in the queue, the earliest first."""
+    """List the members in the raid queue, earliest first."""
     return [
         member_object(each, scope.aggregate.user(each.user_id)) for each in queued_members(scope)
     ]
@@ -123,9 +123,9 @@ async def list_raid_queue(scope: GuildScope) -> list[MemberObject]:
 
 @operation("POST", "/guilds/{guild_id}/raid-queue", needs=P.KICK_MEMBERS, commits=True)
 async def decide_raid_queue(scope: GuildScope, body: QueueDecision) -> QueueOutcome:
-    """Let members of the queue in, or remove them with their messages. Others are never touched.
+    """Admit queued members, or remove them and their messages. Other members are unaffected.
 
-    Letting the whole queue in ends the alarm. Banning also needs BAN_MEMBERS.
+    Admitting the whole queue ends the alarm. Banning also requires BAN_MEMBERS.
     """
     if body.action == "ban":
         scope.require(P.BAN_MEMBERS)
@@ -168,7 +168,7 @@ async def _admit(scope: GuildScope, members: Sequence[Member]) -> None:
 
 
 def _without_alarm(scope: GuildScope, guild: Guild) -> Guild:
-    """Return the guild without its alarm. The time of the raid stays while anybody waits."""
+    """Return the guild with its alarm cleared. The detection time stays while anyone is queued."""
     if is_raid_active(guild, scope.runtime.wall_ms()):
         # Otherwise the same joins would raise the next alarm.
         get_join_meter(scope).newcomers.clear()
@@ -193,7 +193,7 @@ async def _save(scope: GuildScope, after: Guild) -> bool:
 
 
 async def _post_safety_notice(scope: GuildScope, kind: MessageType, content: str = "") -> None:
-    """Tell the other moderators what the caller did, in the channel for safety alerts."""
+    """Post the caller's action to the safety alerts channel."""
     if scope.member is not None:
         message = Message(
             id=scope.runtime.make_id(),

@@ -1,4 +1,4 @@
-"""Reports: members report messages and people, and moderators decide."""
+"""Reports: members report messages and users, and moderators decide."""
 
 from msgspec.structs import asdict, replace
 
@@ -35,19 +35,19 @@ from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import AuditDraft, GuildScope, MessageScope
 
 CONTEXT_BEFORE, CONTEXT_AFTER = 5, 2
-"""Number of messages before and after a reported one that the report keeps."""
+"""Number of messages saved as context before and after the reported one."""
 
 MAX_OPEN_REPORTS = 25
-"""Maximum open reports of one person in one guild."""
+"""Maximum open reports of one user in one guild."""
 
 RETENTION_MS = 90 * 24 * 3_600_000
-"""Time after its decision at which a report is deleted, with its copies of messages."""
+"""How long a decided report and its quoted messages are kept."""
 
 _PAGE_SIZE = 200
 _REPORT_RATE = Rate(10, per=60)
 
 
-# Operations of members
+# Member operations
 
 
 @operation(
@@ -59,9 +59,9 @@ _REPORT_RATE = Rate(10, per=60)
 async def report_message(
     scope: MessageScope, message_id: int, body: ReportCreate
 ) -> FiledReportObject:
-    """Report a message with the messages around it as they are now.
+    """Report a message, saving a copy of it and the surrounding messages.
 
-    The report goes to the guild's moderators, or for a direct message to the server's operators.
+    The report goes to the guild's moderators, or to the server's operators for a direct message.
     """
     report = _build_report(scope, body)
     message, log, channel = require_message(scope, message_id), scope.runtime.log, scope.channel
@@ -87,7 +87,7 @@ async def report_message(
 
 @operation("POST", "/guilds/{guild_id}/members/{user_id}/reports", commits=True, rate=_REPORT_RATE)
 async def report_member(scope: GuildScope, user_id: int, body: ReportCreate) -> FiledReportObject:
-    """Report a member to a guild's moderators, with the profile as it is now."""
+    """Report a member to the guild's moderators, saving a copy of their profile."""
     report = _build_report(scope, body)
     member, user = scope.get_member(user_id), scope.aggregate.user(user_id)
     account = await scope.runtime.metadata.account(user_id)
@@ -125,7 +125,7 @@ def _quote_message(scope: GuildScope, message: Message) -> QuotedMessage:
 
 
 async def _submit(scope: GuildScope, report: Report) -> FiledReportObject:
-    """Put a report into the queue. A second one about the same thing only changes the reason."""
+    """Queue a report. A duplicate only updates the reason."""
     if report.user_id == report.reporter_id:
         raise invalid_form((("category",), "REPORT_OF_SELF", "You cannot report yourself."))
     own = await scope.runtime.metadata.list_reports_by_user(scope.caller.user_id)
@@ -158,7 +158,7 @@ async def _submit_to_operators(scope: GuildScope, report: Report) -> FiledReport
 
 
 def _has_reviewer(scope: GuildScope, report: Report) -> bool:
-    """Return whether any person can see a report. The owner sees all that are about others."""
+    """Return whether any human can view a report. The owner sees all except their own."""
     if report.user_id != scope.guild.owner_id:
         return True
     snapshot, required = scope.snapshot, P.MODERATE_MEMBERS | P.ADMINISTRATOR
@@ -171,7 +171,7 @@ def _has_reviewer(scope: GuildScope, report: Report) -> bool:
 
 
 def my_report_object(report: Report, guild_name: str) -> MyReportObject:
-    """Return a report as its reporter sees it."""
+    """Serialize a report for its reporter."""
     return MyReportObject(
         **case_fields(report),
         guild_name=guild_name,
@@ -183,12 +183,12 @@ def my_report_object(report: Report, guild_name: str) -> MyReportObject:
     )
 
 
-# Operations of moderators
+# Moderator operations
 
 
 @operation("GET", "/guilds/{guild_id}/reports", needs=P.MODERATE_MEMBERS)
 async def list_reports(scope: GuildScope, query: QueueQuery) -> list[ReportObject]:
-    """Return the open or decided reports that the caller may see, the newest first."""
+    """Return the open or decided reports that the caller may see, newest first."""
     reports = await _list_visible(scope, _require_human_moderator(scope), query)
     user_ids = (
         i for report in reports for i in (report.reporter_id, report.user_id, report.moderator_id)
@@ -201,7 +201,7 @@ async def list_reports(scope: GuildScope, query: QueueQuery) -> list[ReportObjec
     "PATCH", "/guilds/{guild_id}/reports/{report_id}", needs=P.MODERATE_MEMBERS, commits=True
 )
 async def decide_report(scope: GuildScope, report_id: int, body: ReportDecision) -> ReportObject:
-    """Close a report and all others about the same message, and tell their reporters."""
+    """Close a report and all others about the same message, and notify the reporters."""
     me = None if scope.caller.kind == "operator" else _require_human_moderator(scope)
     report = await scope.runtime.metadata.get_report(report_id)
     if report is None or report.guild_id != scope.guild.id:
@@ -209,7 +209,7 @@ async def decide_report(scope: GuildScope, report_id: int, body: ReportDecision)
     if me is not None and not _can_view(scope, me, report):
         raise ApiError(UNKNOWN_CASE)
     decided = await apply_report_decision(scope.runtime, report, body, scope.caller.user_id or None)
-    # The entry names neither the place nor the reporter: more people read the audit log.
+    # Omit the channel and the reporter, because the audit log has a wider audience.
     change = FieldChange("report", OPEN, body.state)
     await scope.commit(
         store_only=decided,
@@ -228,7 +228,7 @@ async def decide_report(scope: GuildScope, report_id: int, body: ReportDecision)
 async def apply_report_decision(
     runtime: Runtime, report: Report, decision: ReportDecision, moderator_id: int | None
 ) -> list[Report]:
-    """Return a report and all others about the same message with a decision."""
+    """Apply a decision to a report and all others about the same message, and return them."""
     if report.state != OPEN:
         raise ApiError(CASE_DECIDED)
     others = []
@@ -247,7 +247,7 @@ async def apply_report_decision(
 
 
 def _require_human_moderator(scope: GuildScope) -> Member:
-    """Return the caller. Refuse bots: reports name reporters, and quote whatever the intents."""
+    """Return the calling member. Bots are rejected: reports reveal reporters and bypass intents."""
     if scope.caller.kind != "user" or scope.member is None:
         raise ApiError(USERS_ONLY)
     return scope.member
@@ -268,9 +268,9 @@ async def _list_visible(scope: GuildScope, me: Member, query: QueueQuery) -> lis
 
 
 def _can_view(scope: GuildScope, member: Member, report: Report) -> bool:
-    """Return whether a member may see a report: never about themselves or a hidden place.
+    """Return whether a member can view a report: not if it is about them or a hidden channel.
 
-    Reports from a deleted channel are left to administrators, who could read every channel.
+    Reports from deleted channels are limited to administrators, who could read every channel.
     """
     snapshot, wall_ms = scope.snapshot, scope.runtime.wall_ms()
     moderates = resolve_permissions(snapshot, member, None, wall_ms) & P.MODERATE_MEMBERS
@@ -280,7 +280,7 @@ def _can_view(scope: GuildScope, member: Member, report: Report) -> bool:
 
 
 def report_object(runtime: Runtime, report: Report) -> ReportObject:
-    """Return a report as moderators see it. Its users must be loaded."""
+    """Serialize a report for moderators. Its users must be loaded."""
     return ReportObject(
         **case_fields(report),
         reporter=optional_user_object(runtime, report.reporter_id),
@@ -307,7 +307,7 @@ def report_object(runtime: Runtime, report: Report) -> ReportObject:
 
 
 def optional_user_object(runtime: Runtime, user_id: int | None) -> UserObject | None:
-    """Return a loaded user for a reply, or None without an ID."""
+    """Return a loaded user for a response, or None without an ID."""
     return user_object(runtime.user(user_id)) if user_id else None
 
 
@@ -316,7 +316,7 @@ def _optional_id(value: int | None) -> str | None:
 
 
 async def delete_expired_reports(runtime: Runtime) -> None:
-    """Delete the reports that were decided long ago."""
+    """Delete decided reports that are past their retention period."""
     while old := await runtime.metadata.list_reports_decided_before(
         runtime.wall_ms() - RETENTION_MS, _PAGE_SIZE
     ):

@@ -1,4 +1,4 @@
-"""The scope of the members page and the panel for a person, and the signals that both show."""
+"""The moderator scope, and the warning signals shown for members."""
 
 from msgspec import Struct
 
@@ -22,7 +22,7 @@ _SUSPECT_HOLDS = Hold.QUEUE | Hold.AUTOMOD
 
 
 class ModeratorScope(GuildScope):
-    """For the moderators of the guild `guild_id`."""
+    """Admits moderators of `guild_id`."""
 
     def authorize(self) -> None:
         super().authorize()
@@ -32,16 +32,14 @@ class ModeratorScope(GuildScope):
 
 
 class MemberSignals(Struct, frozen=True):
-    """The reasons to look at members of one guild, at one moment."""
+    """A snapshot of the warning signals for one guild's members."""
 
     flagged: set[int]
     reported: set[int]
     wall_ms: int
 
     def has_any(self, member: Member) -> bool:
-        """Return whether `for_user` has a signal for a member; fast enough to ask for all
-        members.
-        """
+        """Return whether a member has any signal. Fast enough to call for every member."""
         return (
             member.user_id in self.flagged
             or member.user_id in self.reported
@@ -50,7 +48,7 @@ class MemberSignals(Struct, frozen=True):
         )
 
     def for_user(self, user_id: int, member: Member | None) -> list[Signal]:
-        """Return the signals of a person, member or not."""
+        """Return the signals of a user, member or not."""
         holds = 0 if member is None else member.holds
         until_ms = None if member is None else member.communication_disabled_until_ms
         found: dict[Signal, object] = {
@@ -64,7 +62,7 @@ class MemberSignals(Struct, frozen=True):
 
 
 async def load_signals(scope: GuildScope) -> MemberSignals:
-    """Return the signals of a guild. Moderators do not learn of flags and reports on themselves."""
+    """Load a guild's signals. Moderators never see flags or reports about themselves."""
     metadata, me = scope.runtime.metadata, scope.caller.user_id
     flagged = await metadata.get_flagged_user_ids(scope.guild.id)
     member, wall_ms = scope.member, scope.runtime.wall_ms()

@@ -1,4 +1,4 @@
-"""Collects decisions about notifications, and saves those of many people together."""
+"""Buffers notification decisions, and saves them in batches."""
 
 import time
 from collections.abc import Sequence
@@ -14,20 +14,19 @@ from hearth.core.notifications.rules import NotifiablePost
 from hearth.runtime.runtime import Runtime
 
 BATCH_SIZE = 200
-"""People whose decisions are saved in one transaction."""
+"""Users whose decisions are saved in one transaction."""
 
 
 MAX_INTERNED_DECISIONS = 1000
-"""Maximum decisions that are kept to be shared."""
 
 
 class DecisionLog:
-    """Decisions that are not saved yet, by person."""
+    """Unsaved notification decisions, by user."""
 
     def __init__(self, runtime: Runtime) -> None:
         self._runtime = runtime
         self._interned: dict[tuple[int | str | None, ...], Decision] = {}
-        """Recent decisions. Many people have the same one about a message."""
+        """Recent decisions, interned because many users share the same one."""
         self._pending: dict[int, list[Decision]] = {}
         self._saving: dict[int, list[Decision]] = {}
         """Decisions that are being saved."""
@@ -38,11 +37,11 @@ class DecisionLog:
 
     @property
     def urgent_count(self) -> int:
-        """The number of people for whom a crash now would repeat a notification."""
+        """The number of users for whom a crash now would repeat a notification."""
         return len(self._urgent)
 
     def get_unsaved(self, user_id: int) -> Sequence[Decision]:
-        """Return a person's decisions that SQL may lack."""
+        """Return a user's decisions that may not be in the database yet."""
         return [*self._saving.get(user_id, ()), *self._pending.get(user_id, ())]
 
     def add(
@@ -57,7 +56,7 @@ class DecisionLog:
         detail: str = "",
         urgent: bool = False,
     ) -> None:
-        """Remember a decision. One that must survive a crash is saved `urgent`."""
+        """Record a decision. Pass `urgent` if it must survive a crash."""
         key = post.id, result, rule, until_ms, transport, detail
         decision = self._interned.get(key)
         if decision is None:
@@ -82,7 +81,7 @@ class DecisionLog:
             self._urgent.add(user_id)
 
     async def save(self, *, all_users: bool) -> None:
-        """Save the decisions of everybody, or those that must be saved soon."""
+        """Save all users' decisions, or only the urgent ones."""
         user_ids = list(self._pending if all_users else self._urgent)
         self._urgent = set()
         for start in range(0, len(user_ids), BATCH_SIZE):

@@ -1,4 +1,4 @@
-"""Keeps the people who will be notified of a channel's messages, until the moment has come."""
+"""Queues the recipients of each channel's messages until their notification is due."""
 
 from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Iterable
@@ -10,17 +10,17 @@ from msgspec import Struct, field
 from hearth.core.notifications.rules import NotifiablePost
 
 MAX_MENTION_POSTS = 50
-"""Maximum messages with mentions that a channel keeps for people who wait."""
+"""Maximum number of older messages with mentions that a channel queue keeps in full."""
 
 MAX_OVERFLOW_IDS = 2000
-"""Maximum older messages of a channel whose IDs are kept for people who wait."""
+"""Maximum number of older message IDs that a channel queue keeps."""
 
 
 class DelayedBatch(Struct, eq=False):
-    """People who will be notified of a channel at the same time.
+    """Users who are due to be notified about a channel at the same time.
 
-    `journal_row` is the journal row of their first message, or 0 if a crash may forget them.
-    `attempts` counts failed attempts to notify them.
+    `journal_row` is the row of their first message, or 0 if it need not be replayed after a crash.
+    `attempts` counts failures.
     """
 
     channel_id: int
@@ -32,10 +32,10 @@ class DelayedBatch(Struct, eq=False):
 
 
 class DueMessages(Struct, eq=False):
-    """The messages that one person has waited for: the last ones, and how many came before them.
+    """One user's pending messages: the most recent ones, and a count of earlier ones.
 
-    `earlier_id` is the first message before them that the person has not read, or 0. `first` is
-    the number of the first message within its channel.
+    `earlier_id` is the first unread earlier message, or 0. `first` is the sequence number of the
+    first pending message in its channel.
     """
 
     posts: list[NotifiablePost]
@@ -45,16 +45,16 @@ class DueMessages(Struct, eq=False):
 
     @property
     def is_plain(self) -> bool:
-        """Whether these are messages of a guild that mention nobody."""
+        """Whether these are all guild messages without mentions."""
         return bool(self.posts) and all(
             post.guild_id and not post.has_mentions for post in self.posts
         )
 
 
 class ChannelQueue(Struct, eq=False):
-    """One channel: its last messages with their numbers, and who waits since which number.
+    """A channel's recent messages with sequence numbers, and where each waiting user starts.
 
-    `overflow` has the numbers and IDs of messages that only count.
+    `overflow` holds the numbers and IDs of older messages, which are only counted.
     """
 
     posts: dict[int, tuple[int, NotifiablePost]]
@@ -64,7 +64,7 @@ class ChannelQueue(Struct, eq=False):
     overflow: tuple[list[int], list[int]] = field(default_factory=lambda: ([], []))
 
     def move_to_overflow(self, message_id: int) -> None:
-        """Let a message only count."""
+        """Drop a message's content, keeping only what is needed to count it."""
         number, _ = self.posts.pop(message_id)
         for column, value in zip(self.overflow, (number, message_id), strict=True):
             column.append(value)
@@ -73,20 +73,20 @@ class ChannelQueue(Struct, eq=False):
 
 
 class DelayQueue:
-    """All waits, by their time and by channel. A person waits once for each channel."""
+    """Delayed batches, indexed by due time and channel. A user is queued once per channel."""
 
     def __init__(self) -> None:
         self._by_time: list[tuple[int, int, DelayedBatch]] = []
         self._channels: dict[int, ChannelQueue] = {}
         self._counter = count()
         self.on_change: Callable[[], None] = lambda: None
-        """Called when another moment may be the next."""
+        """Called when the next due time may have changed."""
         self.on_user_removed: Callable[[int, int], None] = lambda channel_id, user_id: None
-        """Called with a channel and a person who waits for it no longer."""
+        """Called with a channel ID and user ID when the user leaves that channel's queue."""
 
     @property
     def next_due_ms(self) -> int | None:
-        """The time of the next wait, or None."""
+        """The due time of the next batch, or None."""
         return self._by_time[0][0] if self._by_time else None
 
     def oldest_journal_row(self) -> int | None:
@@ -98,15 +98,15 @@ class DelayQueue:
         )
 
     def waiting_users(self, channel_id: int) -> Iterable[int]:
-        """Return the people who wait for a channel. They need not be added for each message."""
+        """Return the users queued for a channel. New messages reach them automatically."""
         queue = self._channels.get(channel_id)
         return () if queue is None else queue.since.keys()
 
     def add(self, post: NotifiablePost, keep: int) -> int:
-        """Add a message for everybody who waits for its channel, and return its number.
+        """Add a message for all users queued for its channel, and return its sequence number.
 
-        Only the last `keep` messages are looked at again, and those with mentions.
-        Call `discard_if_idle` when everybody who should wait for it does.
+        Only the last `keep` messages and those with mentions are reevaluated. Call
+        `discard_if_idle` after scheduling all recipients.
         """
         queue = self._channels.get(post.channel_id)
         if queue is None:
@@ -126,7 +126,7 @@ class DelayQueue:
     def schedule(
         self, post: NotifiablePost, number: int, journal_row: int, due_ms: int, user_ids: set[int]
     ) -> None:
-        """Let people wait for the message with this number, and for all later ones."""
+        """Queue users for the message with this sequence number and all later ones."""
         if post.channel_id not in self._channels:
             number = self.add(post, MAX_MENTION_POSTS)
         queue = self._channels[post.channel_id]
@@ -137,7 +137,7 @@ class DelayQueue:
     def defer(
         self, channel_id: int, user_id: int, due: DueMessages, journal_row: int, due_ms: int
     ) -> None:
-        """Let one person wait again for the messages that `collect` returned."""
+        """Requeue a user for the messages that `collect` returned."""
         queue = self._channels[channel_id]
         queue.since[user_id] = min(due.first, queue.since.get(user_id, due.first))
         self._put(queue, channel_id, journal_row, due_ms, {user_id})
@@ -167,7 +167,7 @@ class DelayQueue:
         self.on_change()
 
     def pop_due(self, now_ms: int) -> DelayedBatch | None:
-        """Return the first wait whose time has come. Call `close` when it is done."""
+        """Return the next due batch. Call `close` when it has been processed."""
         if not self._by_time or self._by_time[0][0] > now_ms:
             return None
         batch = heappop(self._by_time)[2]
@@ -179,9 +179,9 @@ class DelayQueue:
         return [post for _, post in self._channels[channel_id].posts.values()]
 
     def collect(self, channel_id: int, user_id: int, read_id: int) -> DueMessages | None:
-        """End the wait of a person; return the messages, or None for a person who does not wait.
+        """Dequeue a user and return their messages, or None if they are not queued.
 
-        `read_id` is the last message that the person has read in the channel.
+        `read_id` is the user's last read message in the channel.
         """
         queue = self._channels[channel_id]
         first = queue.since.pop(user_id, None)
@@ -197,28 +197,28 @@ class DelayQueue:
         return DueMessages(posts, max(earlier, 0), ids[start] if start < len(ids) else 0, first)
 
     def remaining_users(self, batch: DelayedBatch) -> set[int]:
-        """Return those people of a wait who were not collected."""
+        """Return the users in a batch who have not been collected."""
         return batch.user_ids & self._channels[batch.channel_id].since.keys()
 
     def schedule_retry(self, batch: DelayedBatch, user_ids: set[int], due_ms: int) -> None:
-        """Let people of a wait wait for another attempt."""
+        """Requeue users from a batch for another attempt."""
         queue = self._channels[batch.channel_id]
         self._put(queue, batch.channel_id, batch.journal_row, due_ms, user_ids, batch.attempts + 1)
 
     def drop(self, batch: DelayedBatch, user_ids: set[int]) -> None:
-        """End the wait of people who cannot be notified, unless they have another one."""
+        """Dequeue users who cannot be notified, unless they are in another batch."""
         batches = self._channels[batch.channel_id].batches
         others = {user_id for each in batches if each is not batch for user_id in each.user_ids}
         for user_id in user_ids - others:
             self.collect(batch.channel_id, user_id, 0)
 
     def close(self, batch: DelayedBatch) -> None:
-        """Forget a wait that is done."""
+        """Remove a processed batch."""
         self._channels[batch.channel_id].batches.remove(batch)
         self.discard_if_idle(batch.channel_id)
 
     def discard_if_idle(self, channel_id: int) -> None:
-        """Forget the messages of a channel if nobody waits for it."""
+        """Discard a channel's queue if it has no batches."""
         queue = self._channels.get(channel_id)
         if queue is not None and not queue.batches:
             del self._channels[channel_id]

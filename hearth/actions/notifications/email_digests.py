@@ -1,7 +1,7 @@
-"""Emails about missed mentions and direct messages.
+"""Digest emails about missed mentions and direct messages.
 
-The server looks for new mentions every half a minute, and remembers who may have missed them. When
-an email is due, it looks again at what was read, muted, deleted or hidden meanwhile.
+The server polls for new mentions and tracks who may have missed them. When a digest is due, it
+rechecks which messages have since been read, muted, deleted or hidden.
 """
 
 import asyncio
@@ -44,52 +44,50 @@ from hearth.runtime.runtime import Runtime
 logger = logging.getLogger(__name__)
 
 POLL_INTERVAL_S = 30.0
-"""Interval at which the server looks for missed messages."""
 
 LOOKBACK_MS = 50 * 3_600_000
-"""Age of the oldest mentions that are looked at after a start.
+"""How far back mentions are scanned at startup.
 
-A daily email has messages of the day before, and can be a day late.
+A daily digest covers the previous day, and can itself be a day late.
 """
 
 OVERLAP_MS = 60_000
 """Mentions are stored a moment after their message, and not always in order."""
 
 RECHECK_DELAY_MS = 5 * 60_000
-"""Time until the server looks again at a person who is active now."""
+"""Delay before rechecking a user who is currently active."""
 
 PAGE_SIZE = 1000
 MAX_MISSED_MESSAGES = 100
-"""Missed messages that are remembered for one person. The oldest are dropped first."""
+"""Missed messages tracked per user. The oldest are dropped first."""
 
 
 class MissedMessages(Struct, eq=False):
-    """Messages that a person may have missed: their channels by message ID."""
+    """Messages that a user may have missed: their channels by message ID."""
 
     messages: dict[int, int]
     next_check_ms: int
-    """When to look at this person next."""
 
 
 class DigestContent(Struct, frozen=True):
-    """The content of an email: its parts, and the decision about each message."""
+    """A digest's sections, and the verdict for each message."""
 
     sections: list[DigestSection]
     posts: list[tuple[NotifiablePost, NotificationVerdict]]
 
 
 class DigestSender:
-    """The people who may get an email about missed messages."""
+    """Tracks missed messages per user, and sends digests when they are due."""
 
     def __init__(self, runtime: Runtime) -> None:
         self._runtime = runtime
         self._after = first_id(runtime.wall_ms() - LOOKBACK_MS)
         self.missed: dict[int, MissedMessages] = {}
         self._last: dict[int, Digest] = {}
-        """Emails of this process. A full disk may have kept them from being saved."""
+        """Digests sent by this process, in case a full disk prevented saving them."""
 
     async def scan_mentions(self) -> None:
-        """Find new mentions, and the people whom they concern."""
+        """Find new mentions and the users they affect."""
         metadata = self._runtime.metadata
         rows = await metadata.list_mentions_after(self._after, PAGE_SIZE)
         user_ids = await metadata.get_verified_email_user_ids() if rows else set[int]()
@@ -110,14 +108,14 @@ class DigestSender:
         self._after = max(self._after, first_id(created_ms(last) - OVERLAP_MS))
 
     async def _mentioned_users(self, row: Mention, user_ids: set[int]) -> Iterable[int]:
-        """Return the people with an address whom a mention concerns."""
+        """Return the users with an email address that a mention applies to."""
         if row.target_id in user_ids:
             return (row.target_id,)
         aggregate_id = await self._runtime.aggregate_id_of(row.channel_id)
         if aggregate_id is None or (
             row.target_id == aggregate_id and row.target_id != row.channel_id
         ):
-            return ()  # A deleted channel, or @everyone, which would send an email to everybody.
+            return ()  # A deleted channel, or @everyone, which would send an email to everyone.
         snapshot = (await self._runtime.load_aggregate(aggregate_id)).snapshot
         if snapshot is None:
             return ()
@@ -171,7 +169,7 @@ class DigestSender:
         recipients: RecipientCache,
         evaluator: NotificationEvaluator,
     ) -> bool:
-        """Look at one person. Return whether an email was sent."""
+        """Send a user's digest if it is due. Return whether an email was sent."""
         runtime, preferences = self._runtime, recipients.get_settings(user_id).preferences
         to = await confirmed_address(runtime, user_id)
         last = self._last.get(user_id) or await runtime.metadata.get_last_digest(user_id)
@@ -212,7 +210,7 @@ class DigestSender:
     async def _record_sent(
         self, user_id: int, missed: MissedMessages, content: DigestContent, result: DeliveryResult
     ) -> None:
-        """Remember what an email told, so that no other email tells it again."""
+        """Record what a digest covered, so that no later one repeats it."""
         now = self._runtime.wall_ms()
         newest = max(missed.messages)
         missed.messages.clear()
@@ -238,7 +236,7 @@ class DigestSender:
     async def _collect_content(
         self, user_id: int, missed: MissedMessages, evaluator: NotificationEvaluator
     ) -> DigestContent | None:
-        """Return what a person has really missed. None means that now is not the moment."""
+        """Return what a user actually missed, or None if the digest must be postponed."""
         runtime = self._runtime
         if runtime.read_states.has_unwritten(user_id):
             await runtime.read_states.flush()
@@ -279,7 +277,7 @@ class DigestSender:
         read: dict[int, int],
         evaluator: NotificationEvaluator,
     ) -> tuple[NotifiablePost, NotificationVerdict, MessageExcerpt] | None:
-        """Return a message that a person has missed, or None if they need not know of it."""
+        """Return a missed message, or None if the user should not be notified about it."""
         runtime = self._runtime
         message = try_decode_message(runtime.log.get(channel_id, message_id))
         aggregate = await runtime.load_aggregate(await runtime.aggregate_id_of(channel_id) or 0)
@@ -309,13 +307,13 @@ class DigestSender:
 
 
 def _was_member(snapshot: Snapshot, user_id: int, message_id: int) -> bool:
-    """Return whether a person was a member when a message was written."""
+    """Return whether a user was a member when a message was written."""
     member = snapshot.members.get(user_id)
     return member is not None and member.joined_at_ms <= created_ms(message_id)
 
 
 async def run_digests(runtime: Runtime) -> None:
-    """Send emails about missed messages until cancelled."""
+    """Send digests until canceled."""
     digests = DigestSender(runtime)
     while True:
         await asyncio.sleep(POLL_INTERVAL_S)

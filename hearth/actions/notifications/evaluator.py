@@ -1,4 +1,4 @@
-"""Decides about one message and person as of now: access, settings, presence and read markers."""
+"""Evaluates a message for a user against current access, settings, presence and read state."""
 
 from collections.abc import Hashable, Iterable
 
@@ -19,30 +19,30 @@ from hearth.runtime.aggregate import Aggregate
 from hearth.runtime.runtime import Runtime
 
 EXISTS_CACHE_TTL_S = 0.25
-"""Time for which the answer is kept whether a message exists."""
+"""How long a message existence check is cached."""
 
 
 def follows_thread(snapshot: Snapshot, user_id: int, post: NotifiablePost) -> bool:
-    """Return False for a thread that a person has not joined, and True for everything else."""
+    """Return False for a thread that a user has not joined, and True for everything else."""
     if post.channel_id in snapshot.channels or post.opens_thread:
         return True
     return snapshot.has_joined(user_id, post.channel_id)
 
 
 class NotificationEvaluator:
-    """Gives `core.notifying.decide` what it needs to know."""
+    """Gathers the inputs for `decide`."""
 
     def __init__(self, runtime: Runtime, recipients: RecipientCache) -> None:
         self._runtime = runtime
         self.recipients = recipients
         self._views: VisibilityIndex | None = None
         self._access: dict[Hashable, int] = {}
-        """Access to channels by cohort, for the guild with these views."""
+        """Channel access by cohort, cached for the most recent guild."""
         self._exists: dict[int, bool] = {}
         self._exists_at = 0.0
 
     def readable_channels(self, aggregate: Aggregate, user_id: int) -> int:
-        """Return the channels of a guild whose messages a member has access to, as bits."""
+        """Return a bitmask of the guild channels whose messages a member can read."""
         snapshot, visibility = aggregate.snapshot, aggregate.visibility
         if snapshot is None or snapshot.guild is None or visibility is None:
             return 0
@@ -60,7 +60,7 @@ class NotificationEvaluator:
         return access
 
     def can_read(self, aggregate: Aggregate, user_id: int, channel_id: int) -> bool:
-        """Return whether a person has access to the messages of a channel of this aggregate."""
+        """Return whether a user can read messages in a channel of this aggregate."""
         if aggregate.snapshot is None or user_id not in aggregate.snapshot.members:
             return False
         if aggregate.snapshot.guild is None:
@@ -73,7 +73,7 @@ class NotificationEvaluator:
         )
 
     def build_post(self, snapshot: Snapshot, message: Message) -> NotifiablePost | None:
-        """Return a message as decisions need it, or None if its channel is gone."""
+        """Convert a message to a `NotifiablePost`, or return None if its channel is gone."""
         channel = snapshot.channel(message.channel_id)
         if channel is None:
             return None
@@ -111,7 +111,7 @@ class NotificationEvaluator:
     def evaluate(
         self, aggregate: Aggregate, user_id: int, post: NotifiablePost, read_id: int
     ) -> NotificationVerdict:
-        """Decide about a message again. `read_id` is the last message that the person has read."""
+        """Reevaluate a message. `read_id` is the user's last read message."""
         snapshot = aggregate.snapshot
         member = None if snapshot is None else snapshot.members.get(user_id)
         has_access = self.can_read(aggregate, user_id, post.channel_id)
@@ -128,7 +128,7 @@ class NotificationEvaluator:
         return decide(post, recipient, self._runtime.wall_ms())
 
     def message_exists(self, post: NotifiablePost) -> bool:
-        """Return whether a message still exists. The answer can be a quarter of a second old."""
+        """Return whether a message still exists. The result is cached briefly."""
         now = self._runtime.clock.now()
         if now - self._exists_at > EXISTS_CACHE_TTL_S:
             self._exists, self._exists_at = {}, now
@@ -139,13 +139,13 @@ class NotificationEvaluator:
         return found
 
     def mark_deleted(self, post: NotifiablePost) -> None:
-        """Note that a message was deleted."""
+        """Record that a message was deleted."""
         self._exists[post.id] = False
 
     async def load_read_positions(
         self, user_ids: Iterable[int], channel_id: int, message_id: int
     ) -> dict[int, int]:
-        """Return who of these has read a channel up to a message or further, and how far."""
+        """Return the read positions of the users who have read at least up to `message_id`."""
         unsaved = self._runtime.read_states.unwritten(channel_id)
         read = await self._runtime.metadata.get_read_positions(user_ids, channel_id, message_id)
         for user_id, last in unsaved.items():

@@ -1,4 +1,4 @@
-"""Looks at each new message once, and decides who waits for its notification."""
+"""Fans out each new message to the users who should be notified."""
 
 import asyncio
 import logging
@@ -32,41 +32,41 @@ from hearth.runtime.runtime import Runtime
 logger = logging.getLogger(__name__)
 
 RECIPIENT_REFRESH_INTERVAL_S = 5.0
-"""Time after which the people with devices are read again."""
+"""How often the set of reachable users is reloaded."""
 
 MAX_NOTIFY_AGE_MS = 3_600_000
-"""Age above which a message notifies nobody, such as after a long stop or a restored backup."""
+"""Older messages notify no one, for example after long downtime or a backup restore."""
 
 MAX_DECISION_AGE_MS = 7 * 86_400_000
-"""Age above which a message in the journal gets no decision at all."""
+"""Older journal messages are skipped without recording a decision."""
 
 SLICE_S, PAUSE_S = 0.0005, 0.004
-"""Time in one step of the event loop, and the pause after it, in which chat goes on."""
+"""Length of one work slice, and of the pause after it that lets chat traffic run."""
 
 PERSIST_THRESHOLD_MS = 120_000
-"""Delay above which waiting is saved. Shorter delays are found again in the journal."""
+"""Longer delays are persisted. Shorter ones are recovered by replaying the journal."""
 
 LARGE_AUDIENCE_SIZE = 250
-"""Number of people who can be notified above which a channel counts as large."""
+"""Number of reachable users above which a channel counts as large."""
 
 RECHECKED_POSTS, RECHECKED_POSTS_LARGE = 20, 4
-"""Messages of a channel that are looked at again for each person. Older ones only count."""
+"""Messages per channel that are reevaluated for each user. Older ones are only counted."""
 
 DECISION_LOG_INTERVAL_MS = 600_000
-"""In large channels, one message in this time gets decisions by rules that hold for all."""
+"""In large channels, decisions from persistent rules are logged once per interval."""
 
 CANDIDATES_TTL_MS = 60_000
-"""Time after which everybody in a large channel is looked at again."""
+"""How often everyone in a large channel is reevaluated."""
 
 MAX_ATTEMPTS, RETRY_DELAY_S = 2, 2.0
-"""Attempts to decide about new messages of an aggregate, and the pause after a failure."""
+"""Fanout attempts per aggregate, and the delay between them."""
 
 
 class FanoutItem(Struct, eq=False):
-    """A message on its first look, with its number in `DelayQueue` and its journal row.
+    """A message being fanned out, with its `DelayQueue` sequence number and journal row.
 
-    `default_verdict` is the decision for people without any settings, unless it depends on the
-    person. `log_decisions` tells whether decisions by lasting rules are kept.
+    `default_verdict` applies to users with default settings, and is None if the verdict varies by
+    user. `log_decisions` controls whether decisions from persistent rules are logged.
     """
 
     post: NotifiablePost
@@ -77,9 +77,9 @@ class FanoutItem(Struct, eq=False):
 
 
 class CandidateSet(Struct, eq=False):
-    """The readers of a large channel that the next ordinary message must be looked at for.
+    """The users in a large channel who must be evaluated for the next ordinary message.
 
-    All others wait for a notification already, or get none as long as nothing changes.
+    Everyone else is already queued, or will not be notified until something changes.
     """
 
     guild: Guild | None
@@ -89,7 +89,7 @@ class CandidateSet(Struct, eq=False):
 
 
 class NotificationFanout:
-    """Follows the journal, and puts people into `DelayQueue`."""
+    """Consumes the journal, and schedules recipients in the `DelayQueue`."""
 
     def __init__(
         self,
@@ -105,13 +105,13 @@ class NotificationFanout:
         self._delay_queue = delay_queue
         self._decision_log = decision_log
         self.cursor = 0
-        """The last journal row that was looked at."""
+        """The last journal row processed."""
         self.is_behind = False
-        """Whether the journal had more rows than the last look could take."""
+        """Whether the journal had more rows than the last batch could hold."""
         self.suppressed: list[tuple[NotifiablePost, int]] = []
-        """People who get no notification because they are active. `Notifier` takes them out."""
+        """Notifications suppressed because the user is active. `Notifier` drains this list."""
         self.decided: dict[int, set[int]] = {}
-        """Messages with a saved decision, while rows are read again after a restart."""
+        """Messages that already have a saved decision, used while replaying after a restart."""
         self.decided_until = 0
         """The newest message before the restart."""
         self._push_users: set[int] = set()
@@ -120,15 +120,15 @@ class NotificationFanout:
         self._logged_at: dict[int, int] = {}
         self._candidates: dict[int, CandidateSet] = {}
         self._reachable: dict[int, set[int]] = {}
-        """People who can be reached, by aggregate."""
+        """Users who can be reached, by aggregate."""
 
     @property
     def has_recipients(self) -> bool:
-        """Whether anybody can be notified."""
+        """Whether anyone can be notified."""
         return bool(self._push_users or self._email_users)
 
     async def process_journal(self) -> int:
-        """Look at the next rows of the journal; return their number."""
+        """Process the next journal rows, and return how many there were."""
         rows, self.is_behind = await read_journal_batch(self._runtime, self.cursor)
         if not rows:
             return 0
@@ -156,13 +156,13 @@ class NotificationFanout:
         return len(rows)
 
     def is_too_old(self, message_id: int) -> bool:
-        """Return whether a message is so old that nobody needs a decision about it."""
-        # Without a place in the journal, all messages are from before the first start.
+        """Return whether a message is too old to need a decision."""
+        # Without a cursor, all messages predate the first startup.
         max_age_ms = MAX_DECISION_AGE_MS if self.cursor else MAX_NOTIFY_AGE_MS
         return created_ms(message_id) < self._runtime.wall_ms() - max_age_ms
 
     async def _refresh_recipients(self) -> None:
-        """Read who can be reached at all. Everybody else costs nothing."""
+        """Reload the users with a device or email address. Everyone else is skipped entirely."""
         now = self._runtime.clock.now()
         if (
             self._refreshed_at is not None
@@ -183,10 +183,7 @@ class NotificationFanout:
     async def _fan_out_with_retry(
         self, aggregate_id: int, messages: Sequence[tuple[Message, int]]
     ) -> None:
-        """Decide who waits for new messages.
-
-        If it fails, the messages of other aggregates go on.
-        """
+        """Fan out new messages. A failure does not block other aggregates."""
         for _ in range(MAX_ATTEMPTS):
             try:
                 return await self._fan_out(aggregate_id, messages)
@@ -197,7 +194,7 @@ class NotificationFanout:
             await asyncio.sleep(RETRY_DELAY_S)
 
     async def _fan_out(self, aggregate_id: int, messages: Sequence[tuple[Message, int]]) -> None:
-        """Decide who waits for new messages of one aggregate."""
+        """Schedule the recipients for one aggregate's new messages."""
         aggregate = await self._runtime.load_aggregate(aggregate_id)
         for channel_id in {message.channel_id for message, _ in messages}:
             await self._runtime.archived_threads.load(aggregate, channel_id)
@@ -219,7 +216,7 @@ class NotificationFanout:
                 )
                 log_decisions = not is_large or self._should_log_decisions(post, now_ms)
                 items.append(FanoutItem(post, number, journal_row, log_decisions, default_verdict))
-        # People who are mentioned by name come first, because they may be notified at once.
+        # Directly mentioned users go first, because they may be notified immediately.
         for item in items:
             await self._evaluate_users(aggregate, item, item.post.users & user_ids)
         for item in items:
@@ -230,7 +227,7 @@ class NotificationFanout:
                 others = user_ids & (thread.members.keys() | self._recipients.keyword_users)
             elif is_large and not post.roles and not post.everyone and not self.decided:
                 candidates = self._get_candidates(aggregate, post.channel_id, user_ids, now_ms)
-                # This message says nothing about its author, nor about people whom it mentions.
+                # This message settles nothing for its author or the users it mentions.
                 undecided = user_ids & {post.author_id, *post.users}
                 others, candidates.user_ids = candidates.user_ids, undecided
                 others |= self._recipients.keyword_users & user_ids
@@ -241,7 +238,7 @@ class NotificationFanout:
             self._delay_queue.discard_if_idle(post.channel_id)
 
     def _reachable_members(self, aggregate_id: int, members: Iterable[int]) -> set[int]:
-        """Return those members who can be reached. The answer can be a few seconds old."""
+        """Return the members who can be notified. The result may be a few seconds stale."""
         found = self._reachable.get(aggregate_id)
         if found is None:
             found = self._push_users.intersection(members)
@@ -251,7 +248,7 @@ class NotificationFanout:
         return found
 
     def _should_log_decisions(self, post: NotifiablePost, now_ms: int) -> bool:
-        """Return whether decisions by lasting rules are kept for a message of a large channel."""
+        """Return whether to log persistent-rule decisions for this message in a large channel."""
         if now_ms - self._logged_at.get(post.channel_id, 0) < DECISION_LOG_INTERVAL_MS:
             return False
         self._logged_at[post.channel_id] = now_ms
@@ -260,7 +257,7 @@ class NotificationFanout:
     def _get_candidates(
         self, aggregate: Aggregate, channel_id: int, user_ids: set[int], now_ms: int
     ) -> CandidateSet:
-        """Return whom the next ordinary message of a large channel must be looked at for."""
+        """Return the users to evaluate for a large channel's next ordinary message."""
         guild = None if aggregate.snapshot is None else aggregate.snapshot.guild
         candidates = self._candidates.get(channel_id)
         if (
@@ -276,19 +273,19 @@ class NotificationFanout:
         return candidates
 
     def add_candidate(self, channel_id: int, user_id: int) -> None:
-        """Look at the next message again for a person who waits no longer."""
+        """Evaluate the next message for a user who has left the queue."""
         candidates = self._candidates.get(channel_id)
         if candidates is not None:
             candidates.user_ids.add(user_id)
 
     def remove_candidate(self, channel_id: int, user_id: int) -> None:
-        """Leave a person out again who waits longer. Later messages are found at that time."""
+        """Skip a user who was requeued. They collect later messages when they are due."""
         candidates = self._candidates.get(channel_id)
         if candidates is not None:
             candidates.user_ids.discard(user_id)
 
     def invalidate(self, user_id: int) -> None:
-        """Decide again about a person whose settings changed."""
+        """Reevaluate a user whose settings changed."""
         for candidates in self._candidates.values():
             candidates.user_ids.add(user_id)
 
@@ -306,7 +303,7 @@ class NotificationFanout:
     async def _evaluate_users(
         self, aggregate: Aggregate, item: FanoutItem, user_ids: Iterable[int]
     ) -> None:
-        """Decide who waits for a message, in steps of half a millisecond."""
+        """Evaluate a message for these users, in half-millisecond slices."""
         order, end = list(user_ids), 0
         await self._recipients.load(order)
         while end < len(order):
@@ -323,7 +320,7 @@ class NotificationFanout:
         if snapshot is None:
             return len(order)
         recipients, post, end = self._recipients, item.post, start
-        # Bits of channels change when an older channel is deleted.
+        # Channel bits shift when an older channel is deleted.
         bit = 0 if aggregate.visibility is None else aggregate.visibility.bit(post.channel_id)
         batches: dict[tuple[int, str], set[int]] = {}
         while end < len(order) and (end % 16 or time.monotonic() - started_at < SLICE_S):
@@ -367,7 +364,7 @@ class NotificationFanout:
         return end
 
     def _schedule(self, item: FanoutItem, due_ms: int, rule: str, user_ids: set[int]) -> None:
-        """Let people wait. Long waits are saved, so that the journal need not be read again."""
+        """Queue users. Long delays are persisted, so that the journal cursor can advance."""
         post, journal_row = item.post, item.journal_row
         if due_ms - self._runtime.wall_ms() > PERSIST_THRESHOLD_MS:
             journal_row = 0
@@ -378,11 +375,11 @@ class NotificationFanout:
     def _record_decision(
         self, user_id: int, post: NotifiablePost, verdict: NotificationVerdict
     ) -> None:
-        """Remember why a person is not notified now."""
+        """Record why a user is not notified now."""
         if verdict.when in ("digest", "never"):
             if verdict.rule == "active":
                 self.suppressed.append((post, user_id))
             self._decision_log.add(user_id, post, verdict.when, verdict.rule, verdict.until_ms)
         elif verdict.rule in URGENT_RULES:
-            # The person has no device, only e-mail.
+            # The user has no device, only email.
             self._decision_log.add(user_id, post, "digest", verdict.rule)

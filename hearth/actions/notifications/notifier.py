@@ -1,7 +1,7 @@
-"""Notifies people of messages and calls.
+"""Notifies users of messages and calls.
 
-`NotificationFanout` decides who waits for a message. This file looks again at the moment of
-sending, when it is known what was read, deleted, muted or hidden meanwhile.
+`NotificationFanout` queues the recipients. This module reevaluates them at send time, when it is
+known what has since been read, deleted, muted or hidden.
 """
 
 import asyncio
@@ -69,60 +69,59 @@ from hearth.runtime.runtime import Runtime
 logger = logging.getLogger(__name__)
 
 CONSUMER_NAME = "notifications"
-"""The name of the journal's consumer."""
 
 MAX_SMALL_BATCH = 50
-"""Maximum people who are notified at once. Larger groups get their notifications one by one."""
+"""Batches up to this size are sent at once. Larger ones are paced user by user."""
 
 QUIET_PERIOD_S = 2.0
-"""Time after a new message in which large groups get their notifications more slowly.
+"""How long large batches are slowed down after a new message.
 
-It is longer than a busy server needs to store a message. Otherwise, a delay would look like quiet.
+It exceeds a busy server's write latency, so that a delay is not mistaken for an idle server.
 """
 
 SEND_INTERVAL_S, BUSY_SEND_INTERVAL_S, MAX_SEND_INTERVAL_S = 0.002, 0.005, 0.5
-"""Pause between two notifications of a large group: usually, while people write, and at most."""
+"""Pause between notifications in a large batch: when idle, when busy, and at most."""
 
 BURST_SIZE, BURST_PAUSE_S = 8, 0.1
-"""While people write, a long pause follows so many notifications.
+"""While the server is busy, notifications go out in bursts with long pauses in between.
 
-Close to each other, they take half of the processor time, because its cache still has their code.
+Sending them back to back halves the CPU time, because the CPU cache stays warm.
 """
 
 MAX_LOOP_LAG_S = 0.003
-"""Delay of a timer above which the event loop counts as busy."""
+"""Timer lag above which the event loop counts as busy."""
 
 MAX_IN_FLIGHT = 16
-"""Notifications of a large group that are sent at the same time."""
+"""Concurrent notifications per large batch."""
 
 RETRY_DELAY_MS = 5_000
-"""Time until people are looked at again after an error. It doubles with each further error."""
+"""Initial retry delay, which doubles after each failure."""
 
 MAX_ATTEMPTS = 7
-"""Attempts to notify people, within about five minutes."""
+"""Attempts per batch, spanning about five minutes."""
 
 MAX_ERRORS = 20
-"""Errors in a row after which an attempt ends. The database may be out of reach."""
+"""Consecutive errors that abort an attempt, since the database may be unreachable."""
 
 BATCH_SIZE = 500
-"""People of a large group whose read markers are read together."""
+"""Users whose read states are loaded in one query."""
 
 SUPPRESSED_TTL_S = 180.0
-"""Time for which messages are remembered that active people did not get."""
+"""How long suppressed notifications are kept in case the client turns out to be disconnected."""
 
 UNREAD_TTL_MS = 7 * 86_400_000
-"""Time after which a notification that nobody has read no longer counts."""
+"""How long an unread notification is tracked."""
 
 
 class SuppressedPost(Struct, eq=False):
-    """A message that somebody got no notification of at this time, because of being active."""
+    """A notification that was suppressed because the user was active."""
 
     at: float
     post: NotifiablePost
 
 
 class Notifier:
-    """All notifications that are due or on their way."""
+    """Coordinates fanout, delays, grouping and delivery of push notifications."""
 
     def __init__(self, runtime: Runtime) -> None:
         self.runtime = runtime
@@ -139,24 +138,23 @@ class Notifier:
         )
         self.grouper = NotificationGrouper(runtime)
         self.has_large_batches = asyncio.Event()
-        """Set while a large group is due."""
+        """Set while a large batch is due."""
         self._large_batches: deque[DelayedBatch] = deque()
         self._sent_count = 0
-        """Number of notifications to large groups."""
+        """Notifications sent as part of large batches."""
         self._last_message_at = 0.0
-        """Time of the newest message."""
         self._suppressed: dict[int, list[SuppressedPost]] = {}
-        """Held messages by person, the oldest first."""
+        """Suppressed messages by user, oldest first."""
         self._ringing: dict[int, frozenset[int]] = {}
         runtime.after_batch_hooks.append(self._on_message)
         runtime.receivers.append(self.on_commit)
         runtime.activity.hooks.append(self.on_connection_lost)
         runtime.notifications.unsaved_decisions = self.decision_log.get_unsaved
 
-    # Start and end
+    # Lifecycle
 
     async def recover(self) -> None:
-        """Continue after a restart: find the place in the journal, and what waited."""
+        """Restore the journal cursor and pending notifications after a restart."""
         metadata, last = self.runtime.metadata, 0
         self.fanout.cursor = await metadata.cursor(CONSUMER_NAME)
         self.fanout.decided_until = self.runtime.log.max_id()
@@ -175,7 +173,7 @@ class Notifier:
             await throttle_since(started_at)
 
     async def _reschedule(self, user_id: int, decision: Decision) -> None:
-        """Continue to wait for a notification that was not sent before the restart."""
+        """Requeue a notification that was still pending before the restart."""
         message = try_decode_message(self.runtime.log.get(decision.channel_id, decision.message_id))
         aggregate = await self._get_aggregate(decision.guild_id or decision.channel_id)
         post = None
@@ -189,7 +187,7 @@ class Notifier:
             )
 
     async def save(self, *, all_users: bool = True) -> None:
-        """Save new decisions, and with those of everybody the place in the journal."""
+        """Save new decisions. With `all_users`, also save the journal cursor."""
         rows = [
             journal_row
             for journal_row in (
@@ -204,7 +202,7 @@ class Notifier:
             await self.runtime.metadata.consume(CONSUMER_NAME, safe, [], [])
 
     def prune(self) -> None:
-        """Forget what is too old to matter."""
+        """Discard expired state."""
         now = self.runtime.clock.now()
         self.runtime.activity.prune(now - MAX_NOTIFY_AGE_MS / 1000)
         self.fanout.prune()
@@ -219,7 +217,7 @@ class Notifier:
     # New messages
 
     async def process_journal(self) -> int:
-        """Look at the next rows of the journal; return their number."""
+        """Process the next journal rows, and return how many there were."""
         taken = await self.fanout.process_journal()
         for post, user_id in self.fanout.suppressed:
             self._suppress(user_id, post)
@@ -232,16 +230,16 @@ class Notifier:
         )
 
     def on_connection_lost(self, user_id: int, last_seen: float) -> None:
-        """Count messages as unread that reached a client after its last sign of life."""
+        """Requeue messages that were suppressed after the client was last seen alive."""
         for each in self._suppressed.pop(user_id, ()):
             if each.at >= last_seen:
                 number = self.delay_queue.add(each.post, RECHECKED_POSTS)
                 self.delay_queue.schedule(each.post, number, 0, self.runtime.wall_ms(), {user_id})
 
-    # The moment of sending
+    # Sending
 
     async def send_due(self) -> None:
-        """Notify everybody whose moment has come. Large groups are left to `send_large_batches`."""
+        """Send all due notifications. Large batches are left to `send_large_batches`."""
         while (batch := self.delay_queue.pop_due(self.runtime.wall_ms())) is not None:
             if len(batch.user_ids) > MAX_SMALL_BATCH:
                 self._large_batches.append(batch)
@@ -250,15 +248,15 @@ class Notifier:
                 await self._process_batch(batch, is_large=False)
 
     async def send_large_batches(self) -> None:
-        """Notify large groups, one person after another, so that chat and mentions go first."""
+        """Send large batches one user at a time, so that chat and mentions take priority."""
         while self._large_batches:
             await self._process_batch(self._large_batches.popleft(), is_large=True)
         self.has_large_batches.clear()
 
     async def _process_batch(self, batch: DelayedBatch, *, is_large: bool) -> None:
-        """Notify people who are due; those of a large group one after another."""
+        """Notify the users in a due batch."""
         user_ids, errors = list(batch.user_ids), 0
-        # After an error, people are looked up one by one, so that one of them delays no other.
+        # On a retry, load users individually, so that one failure cannot block the others.
         batch_size = 1 if batch.attempts else BATCH_SIZE
         try:
             for start in range(0, len(user_ids), batch_size):
@@ -278,7 +276,7 @@ class Notifier:
             self.delay_queue.close(batch)
 
     def _schedule_retry(self, batch: DelayedBatch) -> None:
-        """Plan another attempt for people who were not looked at, or give them up."""
+        """Retry the unprocessed users later, or give up on them."""
         remaining = self.delay_queue.remaining_users(batch)
         if remaining and batch.attempts + 1 < MAX_ATTEMPTS:
             self.delay_queue.schedule_retry(
@@ -312,7 +310,7 @@ class Notifier:
                 await self.runtime.load.wait_for_idle()
             else:
                 continue
-            # The guild may have been dropped from memory, or deleted.
+            # The guild may have been evicted or deleted.
             aggregate = await self._get_aggregate(key)
             started_at = time.monotonic()
 
@@ -320,7 +318,7 @@ class Notifier:
         self._last_message_at = time.monotonic()
 
     async def _throttle(self) -> None:
-        """Wait until the last notifications are sent and the event loop has time."""
+        """Wait until the outbox has drained and the event loop has capacity."""
         started = started_at = time.monotonic()
         self._sent_count += 1
         while started_at - started < MAX_SEND_INTERVAL_S:
@@ -344,13 +342,13 @@ class Notifier:
     def _notify(
         self, aggregate: Aggregate, user_id: int, batch: DelayedBatch, read_id: int
     ) -> bool:
-        """Notify a person of the messages of a channel that are still wanted, if there are any."""
+        """Notify a user of a channel's messages, if any are still relevant."""
         channel_id = batch.channel_id
         due = self.delay_queue.collect(channel_id, user_id, read_id)
         if due is None:
             return False
         if due.is_plain and user_id not in self.recipients.keyword_users:
-            # Most people in a busy channel were notified just before.
+            # Most users in a busy channel were notified very recently.
             location = due.posts[0].guild_id, channel_id
             wait_ms = (
                 self.grouper.next_allowed_ms(user_id, location, ("message",))
@@ -366,7 +364,7 @@ class Notifier:
         for post in due.posts:
             if post.author_id == user_id:
                 continue
-            # Ordinary messages of one author lead to the same decision.
+            # Ordinary messages from the same author share a verdict.
             is_plain = (
                 post.id > read_id and not post.has_mentions and self.evaluator.message_exists(post)
             )
@@ -390,7 +388,7 @@ class Notifier:
         if all(verdict.when == "later" for _, verdict in wanted):
             at_ms = min(verdict.until_ms or 0 for _, verdict in wanted)
             if due.earlier_id:
-                # In a busy channel, the messages that are looked at again are always new.
+                # In a busy channel, the reevaluated messages are always recent.
                 at_ms -= max(wanted[0][0].at_ms - created_ms(due.earlier_id), 0)
         if at_ms <= now_ms:
             kinds: list[NotificationKind] = [KIND_BY_RULE[verdict.rule] for _, verdict in wanted]
@@ -405,8 +403,8 @@ class Notifier:
         return True
 
     def _defer(self, batch: DelayedBatch, user_id: int, due: DueMessages, wait_ms: int) -> None:
-        """Look at a person again later."""
-        # After a crash, a person who was notified of the channel already is not told of more.
+        """Requeue a user for later."""
+        # A crash drops long deferrals. The user was already notified about this channel.
         journal_row = batch.journal_row if wait_ms <= PERSIST_THRESHOLD_MS else 0
         self.delay_queue.defer(
             batch.channel_id, user_id, due, journal_row, self.runtime.wall_ms() + wait_ms
@@ -421,7 +419,10 @@ class Notifier:
         journal_row: int,
         earlier: int = 0,
     ) -> None:
-        """Put the notification of a channel into the outbox. `earlier` messages only count."""
+        """Queue a channel's notification in the outbox.
+
+        `earlier` messages only add to the count.
+        """
         newest = posts[-1][0]
         message = try_decode_message(self.runtime.log.get(newest.channel_id, newest.id))
         location = get_channel_location(aggregate, newest.channel_id)
@@ -445,16 +446,16 @@ class Notifier:
         self.outbox.put(job)
 
     async def _refresh_content(self, job: PushJob) -> bool:
-        """Give a notification the present text of its message. Return False if that is gone.
+        """Update a notification with its message's current text.
 
-        It is also gone for a person who has lost access to the channel.
+        Return False if the message was deleted or the user has lost access to the channel.
         """
         if job.render is None:
             if job.notification.kind == "reminder" and job.notification.message_id:
                 job.notification = await self._refresh_reminder(job)
             return True
         if not job.posts:
-            return False  # Another device came first, and found the message gone.
+            return False  # Delivery to another device already found the message gone.
         newest = job.posts[-1][0]
         aggregate = await self._get_aggregate(newest.guild_id or newest.channel_id)
         message = try_decode_message(self.runtime.log.get(newest.channel_id, newest.id))
@@ -473,7 +474,7 @@ class Notifier:
         return True
 
     async def _refresh_reminder(self, job: PushJob) -> Notification:
-        """Return a reminder with the present text of its message, unless it tells no text."""
+        """Return a reminder with its message's current text, unless text is hidden."""
         notification, user_id = job.notification, job.user_id
         message = try_decode_message(
             self.runtime.log.get(notification.channel_id, notification.message_id)
@@ -496,7 +497,7 @@ class Notifier:
         )
 
     def _summarize(self, aggregate: Aggregate, user_id: int, message: Message) -> MessageExcerpt:
-        """Return a message as one person may see it."""
+        """Summarize a message, hiding what this user cannot see."""
         texts = self.recipients.get_translations(user_id)
         zone = self.recipients.get_settings(user_id).preferences.time_zone
         return summarize_message(
@@ -508,11 +509,14 @@ class Notifier:
         )
 
     def _can_show_text(self, user_id: int) -> bool:
-        """Return whether a person wants text in notifications. Ways apply the operator's rule."""
+        """Return whether a user wants message text shown.
+
+        Transports apply the operator's policy.
+        """
         return self.recipients.get_settings(user_id).preferences.show_text
 
     async def _should_retry(self, job: PushJob) -> bool:
-        """Look again at a notification that could not be sent."""
+        """Reevaluate a notification whose delivery failed."""
         user_id = job.user_id
         if not job.posts:
             return True
@@ -531,13 +535,13 @@ class Notifier:
                 self._record_decision(user_id, post, verdict)
         before, job.posts = len(job.posts), remaining
         if remaining and remaining[-1][0] is not newest:
-            # The text belongs to a message that is gone. The others count already.
+            # The text came from a message that is gone. The others are already counted.
             self._enqueue(aggregate, user_id, remaining, 0, -before)
             return False
         return bool(remaining)
 
     def _record_outcome(self, job: PushJob, outcome: Outcome, transport: str, reason: str) -> None:
-        """Remember what became of a notification."""
+        """Record a notification's delivery outcome."""
         add, user_id = self.decision_log.add, job.user_id
         for post, verdict in job.posts:
             if outcome == "no_device":
@@ -558,10 +562,10 @@ class Notifier:
         if outcome == "sent" and notification.kind in ("message", "mention", "dm"):
             self.grouper.mark_delivered(user_id, notification.tag)
             if not self.grouper.has_unread(user_id, notification.tag):
-                self._dismiss(user_id, notification.tag)  # It was read while it was on its way.
+                self._dismiss(user_id, notification.tag)  # It was read while in flight.
 
     def _mark_delivered(self, job: PushJob) -> None:
-        """Note that a reminder or a refusal needs no repetition after a crash."""
+        """Mark a reminder or scheduled message failure as delivered, so it is not repeated."""
         notification = job.notification
         if notification.tag.startswith(NOTIFICATION_TAG_PREFIX):
             params, failure = (
@@ -583,12 +587,12 @@ class Notifier:
         result = "digest" if verdict.when == "digest" else "never"
         self.decision_log.add(user_id, post, result, verdict.rule, verdict.until_ms)
 
-    # Commits: what was read, settings, and calls
+    # Commit handlers: read states, settings and calls
 
     def on_commit(
         self, aggregate: Aggregate | None, before: VisibilityIndex | None, commit: Commit
     ) -> None:
-        """Note what a commit changes for notifications."""
+        """Update notification state after a commit."""
         for entity in commit.delete:
             if isinstance(entity, Token):
                 self.outbox.on_logout(entity.user_id)
@@ -611,7 +615,7 @@ class Notifier:
                 self._on_ringing_changed(event.call, frozenset())
 
     def _on_read(self, user_id: int, channel_id: int, message_id: int) -> None:
-        """Take the notifications of a channel away from all devices, because it was read."""
+        """Dismiss a channel's notifications on all devices once it has been read."""
         read = self.grouper.mark_read(user_id, channel_id, message_id)
         if read is None:
             return
@@ -631,7 +635,7 @@ class Notifier:
         self.outbox.put(PushJob(user_id=user_id, notification=notification))
 
     def _on_ringing_changed(self, call: Call, ringing: frozenset[int]) -> None:
-        """Notify people who are called, and take the notification away when ringing ends."""
+        """Notify users of an incoming call, and dismiss the notification when ringing stops."""
         before = self._ringing.pop(call.channel_id, frozenset())
         if ringing:
             self._ringing[call.channel_id] = ringing

@@ -1,4 +1,4 @@
-"""A person's notification preferences, and the last decisions about notifications."""
+"""Operations for notification preferences and the notification decision history."""
 
 from typing import Any
 
@@ -26,7 +26,7 @@ from hearth.runtime.scopes import HumanScope
 
 
 async def load_preferences(runtime: Runtime, user_id: int) -> NotificationPreferences:
-    """Return a person's notification preferences."""
+    """Return a user's notification preferences."""
     return parse_preferences(await runtime.metadata.setting(user_id, PREFERENCES_SETTING_KIND))
 
 
@@ -40,7 +40,7 @@ async def get_notification_preferences(scope: HumanScope) -> PreferencesObject:
 async def update_notification_preferences(
     scope: HumanScope, body: PreferencesPatch
 ) -> PreferencesObject:
-    """Change the caller's notification preferences."""
+    """Update the caller's notification preferences."""
     runtime, me = scope.runtime, scope.caller.user_id
     before = await load_preferences(runtime, me)
     after = replace(before, **_changed_fields(body))
@@ -52,7 +52,7 @@ async def update_notification_preferences(
 
 
 def _changed_fields(body: PreferencesPatch) -> dict[str, Any]:
-    """Return the fields that a request changes, as they are stored: lists without repetitions."""
+    """Return the changed fields in stored form, with lists deduplicated."""
     names = ("delay_s", "time_zone", "show_text", "mail")
     changes: dict[str, Any] = {name: getattr(body, name) for name in names}
     if body.keywords is not UNSET:

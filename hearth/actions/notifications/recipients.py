@@ -1,4 +1,4 @@
-"""People as decisions about notifications need them: settings from SQL, and presence."""
+"""Caches notification settings, and combines them with presence to describe recipients."""
 
 from collections.abc import Iterable
 
@@ -17,10 +17,10 @@ from hearth.core.users.events import (
 from hearth.runtime.runtime import Runtime
 
 DEFAULT_SETTINGS = RecipientSettings()
-"""The wishes of all people who have changed nothing. Shared, to save memory and time."""
+"""Shared by all users with default settings, to save memory and allow identity checks."""
 
 BATCH_SIZE = 1000
-"""People whose wishes are read in one transaction."""
+"""Users whose settings are loaded in one transaction."""
 
 INVALIDATING_EVENTS = frozenset(
     {
@@ -32,29 +32,29 @@ INVALIDATING_EVENTS = frozenset(
         UserSettingsUpdate,
     }
 )
-"""Events after which a person's wishes must be read again."""
+"""Events that invalidate a user's cached settings."""
 
 
 class RecipientCache:
-    """The wishes of people who can be reached, by user ID. Commits keep them up to date."""
+    """The settings of reachable users, by user ID. Commits invalidate entries."""
 
     def __init__(self, runtime: Runtime) -> None:
         self._runtime = runtime
         self._settings: dict[int, RecipientSettings] = {}
         self.keyword_users: set[int] = set()
-        """People with keywords, for whom each message counts."""
+        """Users with keywords, who must be evaluated for every message."""
         self._changed: set[int] = set()
-        """People whose wishes changed while some were read."""
+        """Users whose settings changed during a load."""
         self._loading = 0
 
     def invalidate(self, user_id: int) -> None:
-        """Read a person's wishes again when they are needed next."""
+        """Drop a user's cached settings."""
         self._settings.pop(user_id, None)
         if self._loading:
             self._changed.add(user_id)
 
     async def load(self, user_ids: Iterable[int]) -> None:
-        """Read the wishes of these people, unless they are known."""
+        """Load the settings of these users, unless they are cached."""
         missing = [user_id for user_id in user_ids if user_id not in self._settings]
         while missing:
             batch, missing = missing[:BATCH_SIZE], missing[BATCH_SIZE:]
@@ -76,25 +76,25 @@ class RecipientCache:
             missing += stale
 
     def retain(self, user_ids: set[int]) -> None:
-        """Forget everybody else."""
+        """Evict all other users."""
         for user_id in self._settings.keys() - user_ids:
             del self._settings[user_id]
 
     def get_settings(self, user_id: int) -> RecipientSettings:
-        """Return the wishes of a person, who must be loaded."""
+        """Return a user's settings. Call `load` first."""
         return self._settings.get(user_id, DEFAULT_SETTINGS)
 
     def get_translations(self, user_id: int) -> Translations:
-        """Return the texts in the language of a person, who must be loaded."""
+        """Return the translations for a user's locale. Call `load` first."""
         return get_translations(self.get_settings(user_id).locale)
 
     def is_offline(self, user_id: int) -> bool:
-        """Return whether a person has no client open. Costs little."""
+        """Return whether a user has no connected client. This check is cheap."""
         aggregate = self._runtime.aggregates.get(user_id)
         return aggregate is None or not aggregate.presences
 
     def is_active(self, user_id: int) -> bool:
-        """Return whether a person is using a client."""
+        """Return whether a user is using a client."""
         active_ms = self.get_recipient(user_id, 0, may_read=True).active_ms
         return bool(active_ms) and self._runtime.wall_ms() - active_ms < ACTIVE_WINDOW_MS
 
@@ -107,7 +107,7 @@ class RecipientCache:
         may_read: bool,
         read_id: int = 0,
     ) -> NotificationRecipient:
-        """Return a loaded person as of now, in a guild or in a private channel."""
+        """Return a loaded user's current state for a guild or DM."""
         runtime, settings = self._runtime, self.get_settings(user_id)
         aggregate = runtime.aggregates.get(user_id)
         presences = () if aggregate is None else aggregate.presences

@@ -1,6 +1,6 @@
-"""Messages that people saved for later, and reminders for them (discord-userdoccers, "Messages").
+"""Saved messages and their reminders (discord-userdoccers, "Messages").
 
-The server stores IDs only. Each time, it reads the message again and checks the access again.
+Only IDs are stored. Every read reloads the message and rechecks access.
 """
 
 import asyncio
@@ -42,10 +42,9 @@ from hearth.runtime.scopes import HumanScope, MessageScope, SystemUserScope
 logger = logging.getLogger(__name__)
 
 POLL_INTERVAL_S = 5.0
-"""Seconds between two searches for due reminders."""
 
 BATCH_SIZE = 100
-"""Maximum due reminders that one search finds."""
+"""Maximum number of due reminders per poll."""
 
 
 class DeliveredReminders(Struct):
@@ -62,7 +61,7 @@ class SavedMessageIds(Struct):
 
 @operation("GET", "/users/@me/saved-messages", rate=Rate(10, per=10))
 async def list_saved_messages(scope: HumanScope) -> list[SavedMessageObject]:
-    """Return the caller's saved messages, the last saved first."""
+    """List the caller's saved messages, most recently saved first."""
     saved = await scope.runtime.metadata.saved_messages(scope.caller.user_id)
     return await _serialize_saved(scope.runtime, scope.caller, saved)
 
@@ -88,7 +87,7 @@ async def save_message(
     )
     if body.due_at is not UNSET:
         saved = replace(saved, due_at_ms=body.due_at_ms, told=False, pushed=True)
-    # This call refuses channels that the caller cannot read.
+    # This call rejects channels that the caller cannot read.
     found = await _load_summaries(runtime, scope.caller, channel_id, [message_id])
     if not found:
         raise ApiError(UNKNOWN_MESSAGE)
@@ -158,7 +157,7 @@ async def _load_summaries(
 async def _serialize_saved(
     runtime: Runtime, caller: Principal, saved: list[SavedMessage]
 ) -> list[SavedMessageObject]:
-    """Return saved messages in JSON. Messages that the person cannot read have no text."""
+    """Return saved messages in JSON. Messages that the user cannot read have no text."""
     wanted: dict[int, list[int]] = {}
     for each in saved:
         wanted.setdefault(each.channel_id, []).append(each.message_id)
@@ -171,7 +170,7 @@ async def _serialize_saved(
         except ApiError as exc:
             if exc.error.status == 429:
                 raise
-            continue  # The channel is gone, or the person cannot read it any more.
+            continue  # The channel is gone, or the user cannot read it anymore.
         found |= {summary.id: summary for summary in summaries}
     return [
         saved_message_object(each, aggregates[each.channel_id], found.get(each.message_id))
@@ -183,10 +182,10 @@ async def _serialize_saved(
 
 
 async def run_reminders(runtime: Runtime) -> None:
-    """Tell people about due reminders until cancelled, also those of the time before the start."""
+    """Send due reminders until canceled, including those that came due before startup."""
     has_more, checked = False, False
     while True:
-        # The first pause lets clients return after a restart.
+        # The initial delay lets clients reconnect after a restart.
         if not has_more:
             await asyncio.sleep(POLL_INTERVAL_S)
         try:
@@ -203,13 +202,13 @@ async def run_reminders(runtime: Runtime) -> None:
 
 
 async def requeue_lost_reminders(runtime: Runtime) -> None:
-    """Make reminders due again whose notifications a crash has lost. Call this after a start."""
+    """Requeue reminders whose notifications were lost in a crash. Call this at startup."""
     for user_id in await runtime.metadata.unpushed_reminders():
         await dispatch(runtime, OPERATIONS["repeat_reminders"], SYSTEM, {"user_id": user_id})
 
 
 async def send_due_reminders(runtime: Runtime) -> bool:
-    """Tell people about the reminders that are due; return whether there may be more."""
+    """Send due reminders. Return whether there may be more."""
     due = await runtime.metadata.due_reminders(runtime.wall_ms(), BATCH_SIZE)
     failed = False
     for user_id in dict.fromkeys(each.user_id for each in due):
@@ -218,7 +217,7 @@ async def send_due_reminders(runtime: Runtime) -> bool:
         except ApiError:
             raise
         except Exception:
-            # The reminders of other people do not wait for it.
+            # One failure must not block other users' reminders.
             logger.exception("reminders failed user=%d", user_id)
             failed = True
     return len(due) == BATCH_SIZE and not failed
@@ -226,7 +225,7 @@ async def send_due_reminders(runtime: Runtime) -> bool:
 
 @operation(name="tell_reminders", commits=True)
 async def publish_reminders(scope: SystemUserScope) -> None:
-    """Tell a person's clients and devices about their due reminders."""
+    """Send a user's due reminders to their clients and devices."""
     runtime, user_id = scope.runtime, int(scope.params["user_id"])
     now = runtime.wall_ms()
     due = [
@@ -241,7 +240,7 @@ async def publish_reminders(scope: SystemUserScope) -> None:
         await runtime.metadata.list_devices(user_id)
     )
     updated = [replace(each, told=True, pushed=not has_device) for each in due]
-    # The notifier follows the commits, and gives the notices to the person's devices.
+    # The notifier receives this commit and pushes the notifications.
     events = [
         MessageReminderDue(user_id, encode(each), _build_notification(each, now, texts, text))
         for each in result
@@ -251,7 +250,7 @@ async def publish_reminders(scope: SystemUserScope) -> None:
 
 @operation(name="settle_reminders", commits=True)
 async def mark_reminders_delivered(scope: SystemUserScope, body: DeliveredReminders) -> None:
-    """Note that reminders have reached a person's devices, or that none needs them."""
+    """Mark reminders as pushed, or as not needing a push."""
     wanted = {*body.message_ids}
     saved = await scope.runtime.metadata.saved_messages(int(scope.params["user_id"]))
     done = [replace(each, pushed=True) for each in saved if each.message_id in wanted]
@@ -260,7 +259,7 @@ async def mark_reminders_delivered(scope: SystemUserScope, body: DeliveredRemind
 
 @operation(name="repeat_reminders", commits=True)
 async def requeue_reminders(scope: SystemUserScope) -> None:
-    """Make a person's reminders due again that have not reached the devices."""
+    """Requeue a user's reminders that never reached their devices."""
     saved = await scope.runtime.metadata.saved_messages(int(scope.params["user_id"]))
     lost = [replace(each, told=False, pushed=True) for each in saved if not each.pushed]
     await scope.runtime.write(lost)
@@ -269,7 +268,7 @@ async def requeue_reminders(scope: SystemUserScope) -> None:
 def _build_notification(
     saved: SavedMessageObject, wall_ms: int, texts: Translations, text: bool
 ) -> Notification:
-    """Return the notification of a reminder; without `text`, it names nobody."""
+    """Build a reminder notification. Without `text`, it reveals no names."""
     data, strings = saved.save_data, texts.notifications
     title, body = strings.hidden["reminder"], ""
     if saved.message is None:

@@ -1,4 +1,4 @@
-"""Runs notifications beside the chat: follows the journal, waits for moments, saves decisions."""
+"""The notification service: consumes the journal, sends due notifications and saves decisions."""
 
 import asyncio
 import logging
@@ -11,31 +11,31 @@ from hearth.runtime.runtime import Runtime
 logger = logging.getLogger(__name__)
 
 BATCH_DELAY_S, IDLE_BATCH_DELAY_S = 0.05, 1.0
-"""Pause before new messages are looked at, so that those of a busy moment are taken together.
+"""Delay before processing new messages, so that bursts are handled together.
 
-It is longer as long as nobody can be notified.
+The longer delay applies while no one can be notified.
 """
 
 SAVE_DELAY_S, LARGE_SAVE_DELAY_S = 0.5, 10.0
-"""Time after which sent notifications are saved: those of a few people, and of a large group.
+"""Delay before sent notifications are saved, for small and for large batches.
 
-A crash before that repeats them.
+A crash within this window sends them again.
 """
 
 FULL_SAVE_INTERVAL_S = 30.0
-"""Time after which all decisions are saved. After a crash, they are made again."""
+"""How often all decisions are saved. Unsaved ones are recomputed after a crash."""
 
 MAX_EAGER_SAVE_USERS = 200
-"""Up to this many people, all decisions are saved at once."""
+"""Up to this many users, all decisions are saved at once."""
 
 LARGE_SAVE_THRESHOLD = 20
-"""Sent notifications that wait to be saved, above which they belong to a large group."""
+"""Number of unsaved deliveries above which the longer save delay applies."""
 
 RETRY_DELAY_S = 2.0
 
 
 async def run(runtime: Runtime) -> None:
-    """Notify people until cancelled."""
+    """Notify users until canceled."""
     notifier = Notifier(runtime)
     new_messages, due = asyncio.Event(), asyncio.Event()
     runtime.after_batch_hooks.append(new_messages.set)
@@ -45,7 +45,7 @@ async def run(runtime: Runtime) -> None:
 
     async def follow_journal() -> None:
         new_messages.clear()
-        # In a busy chat there is always one more row. It waits for the pause, with the next ones.
+        # A busy server always has another row. Leave it for the next batch.
         while await notifier.process_journal() and notifier.fanout.is_behind:
             pass
         await new_messages.wait()
@@ -93,7 +93,7 @@ async def run(runtime: Runtime) -> None:
 
 
 async def _run_forever(work: Callable[[], Awaitable[None]]) -> None:
-    """Do the work again and again. Log its errors."""
+    """Run `work` in a loop, logging any errors."""
     while True:
         try:
             await work()

@@ -1,4 +1,4 @@
-"""Finds the names that notifications show: of people, channels and communities."""
+"""Resolves the user, channel and guild names shown in notifications."""
 
 from collections.abc import Callable
 from datetime import UTC
@@ -17,7 +17,7 @@ from hearth.runtime.aggregate import Aggregate
 
 
 def get_channel_location(aggregate: Aggregate, channel_id: int) -> ChannelLocation | None:
-    """Return where a channel is, or None if it is gone."""
+    """Return a channel's name and guild, or None if it is gone."""
     snapshot = aggregate.snapshot
     channel = None if snapshot is None else snapshot.channel(channel_id)
     if snapshot is None or channel is None:
@@ -36,7 +36,7 @@ def get_channel_location(aggregate: Aggregate, channel_id: int) -> ChannelLocati
 
 
 def get_display_name(aggregate: Aggregate, user_id: int) -> str:
-    """Return the name that a person has in this place."""
+    """Return a user's display name in this guild or DM."""
     snapshot = aggregate.snapshot
     member = None if snapshot is None else snapshot.members.get(user_id)
     user = aggregate.user(user_id)
@@ -50,9 +50,9 @@ def summarize_message(
     texts: Translations,
     time_zone: str = "UTC",
 ) -> MessageExcerpt:
-    """Return a message as notifications show it. Its author must be loaded.
+    """Summarize a message for a notification. Its author must be loaded.
 
-    Channels that it names stay unknown unless the reader `can_see` them.
+    Mentioned channels are shown as unknown unless `can_see` accepts them.
     """
     snapshot, strings = aggregate.snapshot, texts.notifications
 

@@ -1,4 +1,4 @@
-"""Ends emails about missed messages by a link, without a log-in (RFC 8058)."""
+"""One-click unsubscribe links for digest emails (RFC 8058)."""
 
 import secrets
 
@@ -11,7 +11,7 @@ from hearth.runtime.runtime import Runtime
 
 
 def unsubscribe_url(runtime: Runtime, user_id: int) -> str:
-    """Return the link that ends a person's emails about missed messages. It does nothing else."""
+    """Return a user's unsubscribe URL. It grants no other access."""
     code = seal_ticket(
         runtime.settings.key, "unsubscribe", str(user_id).encode(), secrets.token_bytes(16)
     )
@@ -19,7 +19,7 @@ def unsubscribe_url(runtime: Runtime, user_id: int) -> str:
 
 
 def parse_unsubscribe_code(runtime: Runtime, code: str) -> int:
-    """Return the person to whom a link belongs. Raises 50020 for an invalid one."""
+    """Return the user ID for an unsubscribe code. Raises 50020 if it is invalid."""
     plain = unseal_ticket(runtime.settings.key, "unsubscribe", code)
     if plain is None:
         raise ApiError(INVALID_LINK)
@@ -27,7 +27,7 @@ def parse_unsubscribe_code(runtime: Runtime, code: str) -> int:
 
 
 async def unsubscribe(runtime: Runtime, code: str) -> None:
-    """End the emails of the person to whom a link belongs. Raises 50020 for an invalid one."""
+    """Turn off digests for the code's user. Raises 50020 if the code is invalid."""
     caller = Principal(kind="user", user_id=parse_unsubscribe_code(runtime, code))
     change = OPERATIONS["update_notification_preferences"]
     await dispatch(runtime, change, caller, {}, PreferencesPatch(mail="never"))

@@ -1,4 +1,4 @@
-"""Shows and ends what people have granted to applications."""
+"""Lists and revokes the authorizations that users have granted to applications."""
 
 from hearth.core.errors import INVALID_OAUTH2_TOKEN, UNAUTHORIZED, UNKNOWN_APPLICATION, ApiError
 from hearth.core.oauth.models import AuthorizationObject, BearerObject, public_application_object
@@ -10,13 +10,13 @@ from hearth.runtime.scopes import HumanScope, SystemUserScope, UserScope
 
 
 class BearerScope(UserScope):
-    """For applications that call with a Bearer token. The aggregate is that of the person."""
+    """Admits applications with a Bearer token. Runs in the authorizing user's aggregate."""
 
     bearer: BearerGrant
 
     def authorize(self) -> None:
         if self.caller.bearer is None:
-            # On a 401, libraries discard the token of a bot.
+            # Libraries discard their bot token on a 401.
             raise ApiError(INVALID_OAUTH2_TOKEN if self.caller.token else UNAUTHORIZED)
         self.bearer = self.caller.bearer
 
@@ -40,7 +40,7 @@ async def get_my_oauth2_authorization(scope: BearerScope) -> BearerObject:
 
 
 async def list_user_authorizations(runtime: Runtime, user_id: int) -> list[AuthorizationObject]:
-    """Return the applications that a person has authorized."""
+    """Return the applications that a user has authorized."""
     found: list[AuthorizationObject] = []
     for authorization in await runtime.metadata.list_authorizations(user_id):
         application = await runtime.applications.find(authorization.application_id)
@@ -74,7 +74,7 @@ async def delete_my_authorization(scope: HumanScope, application_id: int) -> Non
 
 @operation(name="end_authorization", commits=True)
 async def revoke_authorization(scope: SystemUserScope, application_id: int) -> None:
-    """End an authorization under the person's lock."""
+    """Revoke an authorization under the user's lock."""
     await _delete_authorization(scope.runtime, int(scope.params["user_id"]), application_id)
 
 

@@ -1,4 +1,4 @@
-"""The routes behind the page where a person authorizes an application or adds its bot."""
+"""The routes behind the OAuth2 consent page, where users authorize applications and add bots."""
 
 import secrets
 from urllib.parse import urlencode
@@ -30,12 +30,11 @@ from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import HumanScope
 
 CODE_TTL_MS = 600_000
-"""Milliseconds for which a code is valid."""
 
 
 @operation("GET", "/oauth2/authorize")
 async def get_oauth2_request(scope: HumanScope, query: AuthorizeQuery) -> AuthorizeObject:
-    """Return the application and scopes of a link, and the guilds that the caller can choose."""
+    """Describe an authorization request, including the guilds that the caller can choose."""
     runtime, me = scope.runtime, scope.caller.user_id
     request = await validate_authorization_request(runtime, query)
     application = request.application
@@ -60,7 +59,7 @@ async def get_oauth2_request(scope: HumanScope, query: AuthorizeQuery) -> Author
 async def _list_guild_choices(
     runtime: Runtime, me: int, request: AuthorizationRequest
 ) -> list[GuildChoice]:
-    """Return the guilds in which a person can grant the request, by name."""
+    """Return the guilds in which a user can grant the request, by name."""
     wants_webhook = WEBHOOK_SCOPE in request.scopes
     if not request.install_scopes and not wants_webhook:
         return []
@@ -98,7 +97,7 @@ async def _list_guild_choices(
 async def answer_oauth2_request(
     scope: HumanScope, query: AuthorizeQuery, body: AuthorizeBody
 ) -> OAuthRedirectObject:
-    """Grant or deny the request of a link. Return the address that the browser opens next."""
+    """Grant or deny an authorization request. Return the URL to redirect the browser to."""
     runtime = scope.runtime
     request = await validate_authorization_request(runtime, query)
     if not body.authorize:
@@ -146,7 +145,7 @@ async def answer_oauth2_request(
 async def extend_authorization(
     runtime: Runtime, user_id: int, application_id: int, scopes: tuple[str, ...]
 ) -> Authorization:
-    """Return a person's authorization with further scopes. The caller holds the person's lock."""
+    """Return a user's authorization with added scopes. The caller must hold the user's lock."""
     before = await runtime.metadata.get_authorization(user_id, application_id) or Authorization(
         user_id=user_id, application_id=application_id, scopes=(), created_at_ms=runtime.wall_ms()
     )
@@ -164,7 +163,7 @@ async def _store_code(runtime: Runtime, code: AuthorizationCode) -> None:
 def _build_redirect(
     runtime: Runtime, request: AuthorizationRequest, query: AuthorizeQuery, params: dict[str, str]
 ) -> OAuthRedirectObject:
-    """Return the redirect address with the answer, or a page of the web client without one."""
+    """Return the redirect URI with `params`, or a web client URL if there is none."""
     uri = request.redirect_uri
     if uri is None:
         return OAuthRedirectObject(

@@ -1,4 +1,4 @@
-"""Finds the application that calls a token route, and words errors as OAuth2 does (RFC 6749)."""
+"""OAuth2 client authentication and error responses (RFC 6749)."""
 
 import base64
 from urllib.parse import unquote_plus
@@ -12,18 +12,18 @@ from hearth.runtime.scopes import PublicScope
 
 
 def oauth_error(error: str, description: str) -> ApiError:
-    """Return an error of OAuth2 with the status 400."""
+    """Return an OAuth2 error with status 400."""
     return ApiError(OAUTH2_REFUSED, {"error": error, "error_description": description})
 
 
 def invalid_client_error(description: str) -> ApiError:
-    """Return the error for wrong credentials of an application."""
+    """Return the error for invalid client credentials."""
     details = {"error": "invalid_client", "error_description": description}
     return ApiError(INVALID_CLIENT, details, {"WWW-Authenticate": 'Basic realm="oauth2"'})
 
 
 async def authenticate_client(scope: PublicScope, form: ClientForm) -> Application:
-    """Return the calling application. One without a client secret needs only its ID."""
+    """Authenticate the calling application. Public clients need only their ID."""
     client_id, secret = _parse_basic_auth(str(scope.params.get("client", ""))) or (
         form.client_id,
         form.client_secret,
@@ -39,7 +39,7 @@ async def authenticate_client(scope: PublicScope, form: ClientForm) -> Applicati
 
 
 def _parse_basic_auth(header: str) -> tuple[str, str] | None:
-    """Return the name and the password of a header with the scheme Basic."""
+    """Return the username and password from an HTTP Basic header."""
     scheme, _, encoded = header.partition(" ")
     if scheme.lower() != "basic":
         return None

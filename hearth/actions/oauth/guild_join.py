@@ -1,4 +1,4 @@
-"""The scope `guilds.join`: a bot adds a person to a guild."""
+"""The `guilds.join` scope: a bot adds a user to a guild."""
 
 from hearth.actions.guilds.join import JoinOptions, join_guild
 from hearth.actions.guilds.members import require_flag_permission
@@ -25,7 +25,7 @@ from hearth.runtime.scopes import GuildScope
     status=201,
 )
 async def add_guild_member(scope: GuildScope, user_id: int, body: MemberPut) -> MemberObject | None:
-    """Add a person who gave the bot's application a token with `guilds.join`. Members give 204."""
+    """Add a user who granted `guilds.join` to the bot. Returns 204 for existing members."""
     if scope.caller.kind != "bot":
         raise ApiError(BOTS_ONLY)
     runtime = scope.runtime

@@ -1,4 +1,4 @@
-"""The scope `webhook.incoming`: an application gets a webhook in a channel that a person picks."""
+"""The `webhook.incoming` scope: an application gets a webhook in a channel that a user picks."""
 
 from typing import Any
 
@@ -42,7 +42,7 @@ def list_webhook_channels(snapshot: Snapshot, member: Member, wall_ms: int) -> l
 async def validate_webhook_channel(
     scope: HumanScope, channel_id: int | None, guild_id: int | None
 ) -> None:
-    """Refuse unless the caller can create a webhook in the channel."""
+    """Raise unless the caller can create a webhook in the channel."""
     path = ("webhook_channel_id",)
     if channel_id is None:
         raise invalid_form((path, "BASE_TYPE_REQUIRED", "This field is required"))
@@ -54,7 +54,7 @@ async def validate_webhook_channel(
 async def grant_webhook(
     runtime: Runtime, caller: Principal, channel_id: int, application_id: int | None
 ) -> dict[str, Any]:
-    """Create a webhook for an application in a person's name, and return it with its token."""
+    """Create an application's webhook on behalf of a user, and return it with its token."""
     operation, params = OPERATIONS["create_incoming_webhook"], {"channel_id": channel_id}
     return (
         await dispatch(runtime, operation, caller, params, IncomingWebhookRequest(application_id))

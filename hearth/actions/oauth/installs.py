@@ -37,11 +37,11 @@ from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import AuditDraft, GuildScope
 
 MAX_INTEGRATIONS = 200
-"""Maximum applications that people add to one guild."""
+"""Maximum number of applications that users add to one guild."""
 
 
 def require_installable(application: Application, user_id: int) -> None:
-    """Refuse everybody but the owner of an application that is not public."""
+    """Raise if the application is private and the user does not own it."""
     if not application.bot_public and application.owner_id != user_id:
         text = "This bot is private. Only its owner can add it."
         raise invalid_form((("client_id",), "APPLICATION_PRIVATE", text))
@@ -50,7 +50,7 @@ def require_installable(application: Application, user_id: int) -> None:
 async def install_in_guild(
     runtime: Runtime, caller: Principal, guild_id: int, request: InstallRequest
 ) -> None:
-    """Add an application to a guild in the name of a person."""
+    """Install an application in a guild on behalf of a user."""
     await dispatch(
         runtime, OPERATIONS["install_application"], caller, {"guild_id": guild_id}, request
     )
@@ -58,7 +58,7 @@ async def install_in_guild(
 
 @operation(name="install_application", needs=P.MANAGE_GUILD, commits=True)
 async def install_application(scope: GuildScope, body: InstallRequest) -> None:
-    """Add an application to a guild. A person who adds a bot again becomes its sponsor."""
+    """Add an application to a guild. A user who adds a bot again becomes its sponsor."""
     if scope.caller.kind != "user":
         raise ApiError(USERS_ONLY)
     runtime, snapshot = scope.runtime, scope.snapshot
@@ -119,7 +119,7 @@ async def install_application(scope: GuildScope, body: InstallRequest) -> None:
 
 
 async def _check_limits(scope: GuildScope, bot_id: int, *, with_bot: bool) -> None:
-    """Refuse a banned application, and one that the guild has no room for."""
+    """Raise if the application is banned or the guild has reached a limit."""
     snapshot = scope.snapshot
     if await scope.runtime.metadata.bans_for_users(scope.guild.id, [bot_id]):
         raise ApiError(BANNED)
@@ -133,9 +133,9 @@ async def _check_limits(scope: GuildScope, bot_id: int, *, with_bot: bool) -> No
 def _build_managed_role(
     scope: GuildScope, application: Application, before: Role | None, permissions: int | None
 ) -> Role | None:
-    """Return the bot's managed role. People give and take only permissions that they have."""
+    """Return the bot's managed role. Users can grant and revoke only permissions they have."""
     if before is not None and before.bot_id not in scope.snapshot.members:
-        # Earlier versions kept the role of a bot that left. Nobody has agreed to it this time.
+        # Older versions kept a departed bot's role. No one has consented to it this time.
         retained, permissions = 0, permissions or 0
     else:
         retained = 0 if before is None else before.permissions & ~scope.permissions

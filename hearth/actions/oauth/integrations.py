@@ -1,4 +1,4 @@
-"""The applications in a guild: their list, their rights, their removal, and the cap on bots."""
+"""Lists and removes a guild's integrations, and manages the bot permission cap."""
 
 from msgspec.structs import replace
 
@@ -27,13 +27,13 @@ from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import AuditDraft, GuildScope
 
 MAX_LISTED_INTEGRATIONS = 50
-"""Maximum integrations in Discord's list. `list_guild_bots` has all."""
+"""Discord's limit for the integration list. `list_guild_bots` returns all of them."""
 
 
 def serialize_integration(
     runtime: Runtime, application: Application, stored: Integration | None, *, is_member: bool
 ) -> IntegrationObject:
-    """Return an integration whose bot and sponsor are loaded."""
+    """Serialize an integration. Its bot and sponsor must be loaded."""
     added_by = None if stored is None else runtime.user(stored.user_id)
     bot = runtime.user(application.bot_id)
     return integration_object(application, bot, added_by, is_member=is_member)
@@ -42,7 +42,7 @@ def serialize_integration(
 async def _serialize_bots(
     scope: GuildScope, applications: list[Application]
 ) -> list[GuildBotObject]:
-    """Return those of the applications that are in the guild, with the rights of their bots."""
+    """Serialize the applications installed in the guild, with their bots' permissions."""
     runtime, snapshot = scope.runtime, scope.snapshot
     stored = snapshot.integrations
     await runtime.load_users(
@@ -120,7 +120,7 @@ async def delete_guild_integration(scope: GuildScope, integration_id: int) -> No
 
 @operation("GET", "/guilds/{guild_id}/bots", needs=P.MANAGE_GUILD)
 async def list_guild_bots(scope: GuildScope) -> GuildBotsObject:
-    """Return all applications of a guild with the rights of their bots."""
+    """Return all applications of a guild with the permissions of their bots."""
     applications = await scope.runtime.metadata.list_guild_applications(scope.guild.id)
     return GuildBotsObject(
         capped=scope.guild.bots_capped, bots=await _serialize_bots(scope, applications)
@@ -129,7 +129,7 @@ async def list_guild_bots(scope: GuildScope) -> GuildBotsObject:
 
 @operation("GET", "/guilds/{guild_id}/bots/{user_id}")
 async def get_guild_bot(scope: GuildScope, user_id: int) -> GuildBotObject:
-    """Tell any member what a bot may do in the guild, and who added it."""
+    """Get a bot's permissions in the guild and who added it. Any member can call this."""
     application = await scope.runtime.metadata.bot_application(user_id)
     bots = [] if application is None else await _serialize_bots(scope, [application])
     if not bots:
@@ -139,14 +139,17 @@ async def get_guild_bot(scope: GuildScope, user_id: int) -> GuildBotObject:
 
 @operation("PATCH", "/guilds/{guild_id}/bots", needs=P.ADMINISTRATOR, commits=True)
 async def update_guild_bots(scope: GuildScope, body: GuildBotsPatch) -> None:
-    """Cap each bot at the rights of the person who added it, or lift the cap. Bots cannot."""
+    """Cap each bot at the permissions of the user who added it, or lift the cap.
+
+    Bots cannot call this.
+    """
     if scope.caller.kind == "bot":
         raise ApiError(USERS_ONLY)
     guild = scope.guild
     if guild.bots_capped != body.capped:
         change = FieldChange("bots_capped", guild.bots_capped, body.capped)
         await scope.commit(
-            # Saved integrations make every process look for bots that lose or regain the guild.
+            # Resaving the integrations makes every process recheck which bots have access.
             save=[replace(guild, bots_capped=body.capped), *scope.snapshot.integrations.values()],
             audit=[AuditDraft(AuditAction.GUILD_UPDATE, guild.id, [change])],
             events=[GuildIntegrationsUpdate()],
@@ -155,7 +158,7 @@ async def update_guild_bots(scope: GuildScope, body: GuildBotsPatch) -> None:
 
 @operation("PUT", "/guilds/{guild_id}/bots/{user_id}/sponsor", needs=P.MANAGE_GUILD, commits=True)
 async def take_over_guild_bot(scope: GuildScope, user_id: int) -> None:
-    """Count the calling person as the one who added a bot, for example after that person left."""
+    """Become a bot's sponsor, for example after the user who added it has left."""
     if scope.caller.kind != "user":
         raise ApiError(USERS_ONLY)
     application = await scope.runtime.metadata.bot_application(user_id)

@@ -1,4 +1,4 @@
-"""Hearth as a provider of OpenID Connect: discovery, keys, ID tokens and claims."""
+"""The OpenID Connect provider: discovery, signing keys, ID tokens and claims."""
 
 import asyncio
 import base64
@@ -27,13 +27,12 @@ if TYPE_CHECKING:
     from joserfc.jwk import RSAKey
 
 ID_TOKEN_TTL_S = 3600
-"""Seconds for which an ID token is valid."""
 
 _KEY_PURPOSE = "key for ID tokens"
 
 
 def build_discovery_document(origin: str) -> dict[str, Any]:
-    """Return the document from which libraries learn all addresses."""
+    """Return the OpenID Connect discovery document."""
     api = f"{origin}/api/oauth2"
     methods = ["client_secret_basic", "client_secret_post", "none"]
     return {
@@ -67,7 +66,7 @@ async def get_public_keys(scope: PublicScope) -> KeysObject:
 
 @operation("GET", "/oauth2/userinfo", oauth="openid")
 async def get_openid_connect_userinfo(scope: BearerScope) -> UserInfoObject:
-    """Return the claims about the person that the token's scopes allow."""
+    """Return the claims about the user that the token's scopes allow."""
     return await _build_claims(scope.runtime, scope.caller.user_id, scope.bearer.scopes)
 
 
@@ -107,7 +106,7 @@ async def create_id_token(
 
 
 async def _get_signing_key(runtime: Runtime) -> "RSAKey":
-    """Return the key for ID tokens. Create it at first use, and if the server's key is new."""
+    """Return the ID token signing key, generating it on first use or after a server key change."""
     async with runtime.auth.signing_key_lock:
         for stored in await runtime.metadata.list_signing_keys():
             der = unseal(runtime.settings.key, _KEY_PURPOSE, stored.private_key)
@@ -131,7 +130,7 @@ def _load_key(id: int, der: bytes) -> "RSAKey":
     from cryptography.hazmat.primitives.serialization import load_der_private_key
     from joserfc.jwk import RSAKey
 
-    # The seal proves that this server made the key. Checking its primes again would take 50 ms.
+    # Authenticated decryption proves that we generated the key. Validating it takes 50 ms.
     private = load_der_private_key(der, None, unsafe_skip_rsa_key_validation=True)
     assert isinstance(private, RSAPrivateKey)
     return RSAKey.import_key(private, {"kid": str(id)})

@@ -1,4 +1,4 @@
-"""The token routes: a code, a refresh token or client credentials give a Bearer token."""
+"""The OAuth2 token and revocation endpoints."""
 
 import base64
 import hmac
@@ -38,20 +38,19 @@ from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import PublicScope, SystemUserScope
 
 ACCESS_TOKEN_TTL_S = 604_800
-"""Seconds for which an access token is valid."""
 
 MAX_TOKENS = 50
-"""Maximum tokens of one person for one application. A further one replaces the oldest."""
+"""Maximum number of tokens per user and application. New tokens evict the oldest."""
 
 RATE = Rate(100, per=10)
-"""Requests of one address. A dashboard sends all log-ins from the same one."""
+"""Per-IP rate limit. It is generous, because a dashboard sends all logins from one address."""
 
 _BAD_CODE = "The code is unknown, has expired or was used."
 _BAD_REFRESH = "The refresh token is unknown, was used or was revoked."
 
 
 class TokenGrant(Struct):
-    """A token to store, and the hash of the code or refresh token that it uses up."""
+    """A token to store, and the hash of the code or refresh token that it consumes."""
 
     token: AccessToken
     for_code: bytes | None = None
@@ -65,7 +64,7 @@ async def create_oauth2_token(scope: PublicScope, body: TokenForm) -> OAuthToken
     try:
         return await _grant(runtime, application, body)
     except ApiError as exc:
-        # Anybody can call in the name of an application without a secret, and would fill its log.
+        # Anyone can impersonate a public client, and could flood its request log.
         if application.secret_hash is not None and "error" in exc.extra:
             log_failure(
                 runtime,
@@ -112,7 +111,7 @@ async def _grant_authorization_code(
 
 
 def _verify_pkce(code: AuthorizationCode, verifier: str) -> bool:
-    """Check PKCE. A verifier without a challenge means that somebody removed the challenge."""
+    """Verify PKCE. A verifier without a challenge indicates a downgrade attack."""
     if code.challenge is None:
         return not verifier
     challenge = base64.urlsafe_b64encode(hash_secret(verifier)).rstrip(b"=")
@@ -122,7 +121,7 @@ def _verify_pkce(code: AuthorizationCode, verifier: str) -> bool:
 async def _apply_guild_grants(
     runtime: Runtime, code: AuthorizationCode, response: OAuthTokenObject | None
 ) -> None:
-    """Add a code's bot and webhook to their guild and to `response`. With None, only check."""
+    """Install a code's bot and webhook, and add them to `response`. If None, only validate."""
     if code.guild_id is None and code.channel_id is None:
         return
     caller = await user_principal(runtime, code.user_id)
@@ -189,7 +188,7 @@ async def _issue_tokens(
     code: AuthorizationCode | None = None,
     old: AccessToken | None = None,
 ) -> OAuthTokenObject:
-    """Store and return new tokens, which use up `code` or replace `old`."""
+    """Store and return new tokens, consuming `code` or replacing `old`."""
     if not await is_active(runtime, user_id):
         raise oauth_error("invalid_grant", "The user's account is disabled.")
     access = secrets.token_urlsafe(32)
@@ -218,7 +217,7 @@ async def _issue_tokens(
 
 @operation(name="store_oauth2_token", commits=True)
 async def store_oauth2_token(scope: SystemUserScope, body: TokenGrant) -> None:
-    """Store a token under the person's lock, so that each code and refresh token works once."""
+    """Store a token under the user's lock, so that each code and refresh token works once."""
     runtime, token = scope.runtime, body.token
     existing = await runtime.metadata.list_access_tokens(token.user_id, token.application_id)
     now = runtime.wall_ms()
@@ -237,7 +236,7 @@ async def store_oauth2_token(scope: SystemUserScope, body: TokenGrant) -> None:
         save.append(
             await extend_authorization(runtime, token.user_id, token.application_id, token.scopes)
         )
-    # A script that asks for tokens all day must not end the owner's log-ins.
+    # Evict client credentials tokens first, so that a script cannot log the owner out.
     remaining = sorted(
         (t for t in existing if t not in obsolete), key=lambda t: t.refresh_hash is not None
     )
@@ -252,7 +251,7 @@ async def store_oauth2_token(scope: SystemUserScope, body: TokenGrant) -> None:
 async def _consume_code(
     runtime: Runtime, hash: bytes, tokens: Sequence[AccessToken]
 ) -> AuthorizationCode:
-    """Return a code as used. A second use ends the tokens of the first: one user is a thief."""
+    """Mark a code as used. Reuse implies theft, so it revokes the tokens from the first use."""
     code = await runtime.metadata.get_authorization_code(hash)
     if code is not None and code.used:
         await runtime.write([], [token for token in tokens if token.code_hash == hash])
@@ -263,7 +262,7 @@ async def _consume_code(
 
 @operation("POST", "/oauth2/token/revoke", rate=RATE, quiet=True)
 async def revoke_oauth2_token(scope: PublicScope, body: RevokeForm) -> dict[str, str]:
-    """End the authorization that a token belongs to, with all its tokens. Unknown ones are fine."""
+    """Revoke a token's whole authorization. Unknown tokens are ignored."""
     runtime, application = scope.runtime, await authenticate_client(scope, body)
     if not body.token:
         raise oauth_error("invalid_request", "token is missing.")

@@ -1,4 +1,4 @@
-"""Checks the parameters of a link to the page that asks a person for authorization."""
+"""Validates OAuth2 authorization requests."""
 
 import re
 
@@ -24,7 +24,7 @@ _CHALLENGE = re.compile(r"[A-Za-z0-9_-]{43}")
 
 
 class AuthorizationRequest(Struct, frozen=True, kw_only=True):
-    """A valid request. `permissions` is None if the link names none."""
+    """A validated request. `permissions` is None if the URL does not specify any."""
 
     application: Application
     scopes: tuple[str, ...]
@@ -46,7 +46,7 @@ class AuthorizationRequest(Struct, frozen=True, kw_only=True):
 async def validate_authorization_request(
     runtime: Runtime, query: AuthorizeQuery
 ) -> AuthorizationRequest:
-    """Return the request of a link. Faults are refused here and never sent to the redirect."""
+    """Validate a request. Errors are raised here and never sent to the redirect URI."""
     application = await runtime.applications.find(query.client_id)
     if application is None or not await is_active(runtime, application.bot_id):
         raise ApiError(UNKNOWN_APPLICATION)

@@ -1,7 +1,7 @@
-"""Stores the images of webhooks: their own, and those that messages name in `avatar_url`.
+"""Stores webhook avatars, including per-message overrides from `avatar_url`.
 
-A message keeps the image that it was posted with. Each image therefore has an `Asset` of its
-own, which lasts as long as the guild. Readers never load an image from another server.
+A message keeps the avatar it was posted with, so each image gets its own `Asset`, which lives as
+long as the guild. Clients never load avatars from third-party servers.
 """
 
 import asyncio
@@ -21,29 +21,27 @@ AVATAR_SIZE_PX = 128
 """Maximum width and height of an image from `avatar_url`, in pixels."""
 
 MAX_RESIZED_BYTES = 1 << 20
-"""Maximum size of such an image after it was made small."""
 
 RESIZE_THRESHOLD_BYTES = 64 << 10
-"""Size above which a webhook's own image is made small too. Nobody can delete a used one."""
+"""Uploaded avatars above this size are resized too, because a used one cannot be deleted."""
 
 DOWNLOAD_TIMEOUT_S = 2.0
-"""Maximum time that a message waits for its image. The download goes on for later messages."""
+"""How long a message waits for its avatar. The download continues for later messages."""
 
 CACHE_TTL_S = 1800.0
-"""Time for which the image of an address is used again."""
+"""How long the avatar for a URL is cached."""
 
 MAX_CACHED_URLS = 2000
-"""Maximum addresses whose images are remembered."""
 
 _LOCAL_ASSET_URL = re.compile(
     r"/((?:guilds/\d{1,20}/users/\d{1,20}/avatars|(?:avatars|icons)/\d{1,20}))"
     r"/((?:a_)?[0-9a-f]{32})\.\w+(?:\?|$)"
 )
-"""The address of an avatar or icon. The host does not count, because libraries have Discord's."""
+"""An avatar or icon URL. The host is ignored, because libraries hard-code Discord's."""
 
 
 def build_avatar_asset(webhook: Webhook, hash: str, blob: bytes = b"", type: str = "") -> Asset:
-    """Return the row of one image of a webhook. Without a blob, it serves to delete the row."""
+    """Build the asset row for a webhook avatar. Omit the blob to get a row for deletion."""
     path = f"avatars/{webhook.id}/{hash}"
     return Asset(path=path, hash=hash, blob=blob, type=type, guild_id=webhook.guild_id)
 
@@ -63,9 +61,9 @@ async def store_webhook_avatar(runtime: Runtime, webhook: Webhook, data_uri: str
 
 
 async def resolve_avatar_url(scope: WebhookTokenScope, url: str) -> str | None:
-    """Return the hash of the image at `url` as an image of the webhook; None if there is none.
+    """Store the image at `url` as a webhook avatar. Return its hash, or None on failure.
 
-    An image on this server is always shown. Others are downloaded where links get previews.
+    Local images always work. Remote ones are downloaded only where link previews are enabled.
     """
     runtime, key = scope.runtime, (scope.webhook.id, url)
     cache, now = runtime.webhooks.avatars, runtime.clock.now()
@@ -93,7 +91,7 @@ async def resolve_avatar_url(scope: WebhookTokenScope, url: str) -> str | None:
 
 
 async def _copy_local_avatar(scope: WebhookTokenScope, url: str) -> Asset | None:
-    """Return the row for an avatar or icon that this server has. Its hash is in the address."""
+    """Return a row for an avatar or icon on this server, identified by the hash in its URL."""
     match = _LOCAL_ASSET_URL.search(url)
     if match is None:
         return None
@@ -105,7 +103,7 @@ async def _copy_local_avatar(scope: WebhookTokenScope, url: str) -> Asset | None
 
 
 async def _download_avatar(scope: WebhookTokenScope, url: str) -> Asset | None:
-    """Return the row for an image from another server, made small."""
+    """Download and resize a remote image, and return its row."""
     runtime, download = scope.runtime, scope.runtime.webhooks.download
     if download is None or not scope.channel.link_previews:
         return None

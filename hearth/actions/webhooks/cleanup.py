@@ -28,7 +28,7 @@ async def bulk_delete_webhook_messages(
     """Delete the messages that a webhook posted into its channel in the last `seconds`."""
     if not scope.has_message_access(scope.channel):
         raise ApiError(MISSING_ACCESS)
-    # Shielded, because readers must hear of deleted messages even if the caller disconnects.
+    # Shielded, so that deletion events are published even if the caller disconnects.
     oldest_ms = scope.runtime.wall_ms() - body.seconds * 1000
     task = scope.runtime.tasks.start(_delete_since(scope, oldest_ms), name="webhook-cleanup")
     count = await asyncio.shield(task)

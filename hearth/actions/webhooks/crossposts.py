@@ -1,4 +1,4 @@
-"""Follows the journal, and makes the copies of published messages equal to their originals."""
+"""A journal consumer that keeps crossposts in sync with their original messages."""
 
 import asyncio
 from itertools import groupby
@@ -48,29 +48,29 @@ _IGNORED_KINDS = frozenset(
         EntryKind.UNPIN,
     }
 )
-"""Changes that no copy follows. Publishing is an UPDATE."""
+"""Changes that are not propagated to copies. Publishing is an UPDATE."""
 
 DELIVERY_BATCH_SIZE = 16
-"""Copies of one message that are written together, so that they share flushes to disk."""
+"""Copies written concurrently, so that they share disk flushes."""
 
 PAGE_SIZE = 100
-"""Messages that are read at a time in the search for a copy."""
+"""Page size when scanning for an existing copy."""
 
 
 class CrosspostDelivery(Struct):
-    """A copy, and its original as it is now: None if it was deleted."""
+    """A copy and its current original, which is None if it was deleted."""
 
     crosspost: Crosspost
     original: Message | None
 
 
 async def run(runtime: Runtime) -> None:
-    """Follow the journal until cancelled."""
+    """Follow the journal until canceled."""
     await run_consumer(runtime, NAME, derive)
 
 
 async def step(runtime: Runtime) -> int:
-    """Process the next rows of the journal; return their number."""
+    """Process the next journal rows, and return how many there were."""
     return await consume_batch(runtime, NAME, derive)
 
 
@@ -90,7 +90,7 @@ async def derive(runtime: Runtime, rows: list[JournalRow]) -> tuple[list[Entity]
 
 
 async def _deliver(runtime: Runtime, deliveries: list[CrosspostDelivery]) -> None:
-    """Run deliveries side by side. All of them end before a failure lets the consumer try again."""
+    """Run deliveries concurrently. All of them finish before a failure triggers a retry."""
     calls = (
         dispatch(
             runtime,
@@ -103,7 +103,7 @@ async def _deliver(runtime: Runtime, deliveries: list[CrosspostDelivery]) -> Non
     )
     for outcome in await asyncio.gather(*calls, return_exceptions=True):
         if isinstance(outcome, ApiError):
-            # Other refusals mean that the follower has deleted the channel or the copy.
+            # Other errors mean that the follower deleted the channel or the copy.
             if outcome.error.status >= 500:
                 raise StorageFullError(outcome.error.text) from outcome
         elif isinstance(outcome, BaseException):
@@ -112,7 +112,7 @@ async def _deliver(runtime: Runtime, deliveries: list[CrosspostDelivery]) -> Non
 
 @operation(name="deliver_crosspost")
 async def deliver_crosspost(scope: ChannelScope, body: CrosspostDelivery) -> None:
-    """Post, edit or empty the copy of a published message. A repetition changes nothing."""
+    """Create, edit or blank the copy of a published message. Idempotent."""
     row, original = body.crosspost, body.original
     webhook = await _get_active_follower(scope, row.webhook_id)
     copy_id = row.copy_id or await _find_existing_copy(scope, row)
@@ -149,7 +149,7 @@ async def _find_existing_copy(scope: ChannelScope, row: Crosspost) -> int | None
 
 
 async def _post_copy(scope: ChannelScope, webhook: Webhook, original: Message) -> int:
-    """Post a new copy, which mentions nobody; return its ID."""
+    """Post a new copy, which mentions no one; return its ID."""
     runtime = scope.runtime
     files = await copy_files(runtime, original, scope.channel.id, webhook.id)
     blank = Message(
@@ -171,7 +171,7 @@ async def _post_copy(scope: ChannelScope, webhook: Webhook, original: Message) -
 
 
 async def _edit_copy(scope: ChannelScope, copy_id: int, original: Message | None) -> None:
-    """Give a copy the content of its original, or a note that the original is gone."""
+    """Update a copy with the original's content, or with a notice that it was deleted."""
     runtime = scope.runtime
     before = try_decode_message(runtime.log.get(scope.channel.id, copy_id))
     if before is None:

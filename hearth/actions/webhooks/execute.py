@@ -1,7 +1,6 @@
-"""Posts, edits and deletes messages with a token in the path.
+"""Executes webhooks, including Slack- and GitHub-compatible ones, and manages their messages.
 
-Webhooks and interactions share these paths. `ExecuteScope.token_scopes` is where interactions plug
-in.
+Interaction follow-ups share these routes, and plug in through `ExecuteScope.token_scopes`.
 """
 
 from typing import ClassVar, cast
@@ -51,25 +50,24 @@ RATE = Rate(5, per=2)
 """Discord's limit for one token."""
 
 SUSTAINED_RATE = Rate(60, per=60)
-"""Maximum new messages of a webhook by all of its paths. A member can write as many."""
+"""Limit on new messages per webhook across all routes. It matches the limit for members."""
 
 MAX_GITHUB_BODY_BYTES = 5 << 20
 """Maximum size of a delivery from GitHub. A push lists the files of up to 2,048 commits."""
 
 
 class ExecuteScope(PathTokenScope):
-    """For callers with the token of a webhook or of an interaction.
+    """Admits webhook tokens and interaction tokens.
 
-    The dispatcher gets the scope that fits the token: one of `token_scopes`, or else
-    `WebhookExecuteScope`. Each is a subclass with its own `locate`, `rate_limit_principal` and
-    `authorize`, and with the four methods below. In these, a `message_id` of None stands for
-    @original.
+    Instantiating it returns the subclass that matches the token: one of `token_scopes`, or else
+    `WebhookExecuteScope`. Each implements `locate`, `rate_limit_principal`, `authorize` and the
+    four message methods below, where a `message_id` of None means @original.
     """
 
     has_snapshot = True
 
     token_scopes: ClassVar[list[type["ExecuteScope"]]] = []
-    """The scopes of tokens that belong to no webhook."""
+    """The scopes for non-webhook tokens."""
 
     def __new__(
         cls, runtime: Runtime, aggregate: Aggregate, caller: Principal, params: Params
@@ -78,7 +76,7 @@ class ExecuteScope(PathTokenScope):
 
     @classmethod
     def matches_token(cls, token: str) -> bool:
-        """Return whether a token has the form of this kind."""
+        """Return whether this scope handles tokens of this format."""
         raise NotImplementedError
 
     @classmethod
@@ -97,7 +95,7 @@ class ExecuteScope(PathTokenScope):
         return 0 if scope_type is WebhookExecuteScope else scope_type.target_channel_id(params)
 
     async def post(self, body: WebhookExecute, query: ExecuteQuery) -> MessageObject | None:
-        """Post a message; return it, or None for a reply without content."""
+        """Post a message. Return it, or None for an empty response."""
         raise NotImplementedError
 
     async def get(self, message_id: int | None, query: ThreadQuery) -> MessageObject:
@@ -124,7 +122,7 @@ def _scope_for_token(params: Params) -> type[ExecuteScope]:
 
 
 class WebhookExecuteScope(WebhookTokenScope, ExecuteScope):
-    """For callers with the token of the webhook."""
+    """Admits webhook tokens."""
 
     async def post(self, body: WebhookExecute, query: ExecuteQuery) -> MessageObject | None:
         await self.enter_thread(query)
@@ -169,7 +167,7 @@ class WebhookExecuteScope(WebhookTokenScope, ExecuteScope):
 async def post_webhook_message(
     scope: WebhookTokenScope, body: WebhookExecute, *, wait: bool = False
 ) -> MessageObject | None:
-    """Post a message with the name and image that it asks for. Return it only with `wait`."""
+    """Post a message with the requested name and avatar. Return it only with `wait`."""
     scope.rate_limit("webhook messages", SUSTAINED_RATE)
     avatar = None
     if body.avatar_url:
@@ -205,8 +203,8 @@ async def _create_post(
 
 @operation(name="open_webhook_post", commits=True)
 async def open_webhook_post(scope: WebhookTokenScope, body: NewPost) -> MessageObject:
-    """Store the post of a webhook. Other messages of webhooks need no lock."""
-    if scope.channel.id != body.thread.parent_id:  # The webhook was moved meanwhile.
+    """Store a webhook's forum post. Other webhook messages do not need the lock."""
+    if scope.channel.id != body.thread.parent_id:  # The webhook was moved in the meantime.
         raise ApiError(UNKNOWN_CHANNEL)
     return (await publish_post(scope, body)).message
 
@@ -215,7 +213,7 @@ async def open_webhook_post(scope: WebhookTokenScope, body: NewPost) -> MessageO
 async def execute_webhook(
     scope: ExecuteScope, body: WebhookExecute, query: ExecuteQuery
 ) -> MessageObject | None:
-    """Post a message. With `wait`, the reply has the message."""
+    """Post a message. With `wait`, the response contains the message."""
     return await scope.post(body, query)
 
 
@@ -223,7 +221,7 @@ async def execute_webhook(
 async def get_webhook_message(
     scope: ExecuteScope, message_id: int, query: ThreadQuery
 ) -> MessageObject:
-    """A message that was posted with this token."""
+    """Get a message that was posted with this token."""
     return await scope.get(message_id, query)
 
 
@@ -231,7 +229,7 @@ async def get_webhook_message(
 async def update_webhook_message(
     scope: ExecuteScope, message_id: int, body: WebhookEdit, query: EditQuery
 ) -> MessageObject:
-    """Edit a message that was posted with this token. `attachments` lists the files that stay."""
+    """Edit a message that was posted with this token. `attachments` lists the files to keep."""
     return await scope.edit(message_id, body, query)
 
 
@@ -243,7 +241,7 @@ async def delete_webhook_message(scope: ExecuteScope, message_id: int, query: Th
 
 @operation("GET", f"{PATH}/messages/@original")
 async def get_original_webhook_message(scope: ExecuteScope, query: ThreadQuery) -> MessageObject:
-    """The first answer to an interaction."""
+    """Get the initial response to an interaction."""
     return await scope.get(None, query)
 
 
@@ -251,13 +249,13 @@ async def get_original_webhook_message(scope: ExecuteScope, query: ThreadQuery) 
 async def update_original_webhook_message(
     scope: ExecuteScope, body: WebhookEdit, query: EditQuery
 ) -> MessageObject:
-    """Edit the first answer to an interaction."""
+    """Edit the initial response to an interaction."""
     return await scope.edit(None, body, query)
 
 
 @operation("DELETE", f"{PATH}/messages/@original", rate=RATE)
 async def delete_original_webhook_message(scope: ExecuteScope, query: ThreadQuery) -> None:
-    """Delete the first answer to an interaction."""
+    """Delete the initial response to an interaction."""
     await scope.delete(None, query)
 
 
@@ -265,18 +263,18 @@ async def delete_original_webhook_message(scope: ExecuteScope, query: ThreadQuer
 async def execute_slack_compatible_webhook(
     scope: WebhookTokenScope, body: SlackMessage, query: WaitQuery
 ) -> str:
-    """Post a message in the form of Slack's incoming webhooks. The reply is the text "ok"."""
+    """Post a message in Slack's incoming webhook format. Responds with the text "ok"."""
     await scope.enter_thread(query)
     await post_webhook_message(scope, from_slack(body))
     return "ok"
 
 
-# GitHub sends bursts of events that are not shown, and never repeats a refused delivery.
+# GitHub sends bursts of events that we ignore, and never retries a rejected delivery.
 @operation("POST", f"{PATH}/github", rate=Rate(100, per=10), body_bytes=MAX_GITHUB_BODY_BYTES)
 async def execute_github_compatible_webhook(
     scope: WebhookTokenScope, body: GithubDelivery, query: WaitQuery
 ) -> None:
-    """Post what a delivery from GitHub reports. The header X-GitHub-Event names the event."""
+    """Post a GitHub webhook event. The X-GitHub-Event header gives the event type."""
     await scope.enter_thread(query)
     event = str(scope.params.get("event", ""))
     if not event:

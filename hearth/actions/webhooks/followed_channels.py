@@ -19,7 +19,7 @@ async def get_followed_channel(
 ) -> Channel | None:
     """Return the channel that a webhook follows, or None if it is gone or closed to the follower.
 
-    `snapshot` is the channel's guild. The person who followed must see the channel. In a listed
+    `snapshot` is the channel's guild. The user who followed must see the channel. In a listed
     guild, it is enough that they would see it after joining, unless they were kicked or banned.
     """
     channel = snapshot and snapshot.channels.get(webhook.source_channel_id or 0)

@@ -58,13 +58,13 @@ from hearth.runtime.dispatch import dispatch
 from hearth.runtime.scopes import AuditDraft, ChannelScope, MessageScope
 
 PUBLISH_RATE = Rate(10, per=3600)
-"""Maximum messages that one member publishes in a guild. Refused calls do not count."""
+"""Maximum number of messages that one member publishes in a guild. Rejected calls do not count."""
 
 _TARGET_CHANNEL_TYPES = frozenset({ChannelType.GUILD_TEXT, ChannelType.GUILD_ANNOUNCEMENT})
 
 
 class FollowedChannel(Struct):
-    """An announcement channel that the caller can read, and the name of its copies' author."""
+    """An announcement channel that the caller can read, and the author name for its crossposts."""
 
     guild_id: int
     channel_id: int
@@ -73,7 +73,7 @@ class FollowedChannel(Struct):
 
 @operation("POST", "/channels/{channel_id}/followers", rate=Rate(10, per=60))
 async def follow_channel(scope: MessageScope, body: FollowChannelForm) -> FollowerObject:
-    """Get the published messages in another channel, where you need MANAGE_WEBHOOKS."""
+    """Follow an announcement channel. Requires MANAGE_WEBHOOKS in the target channel."""
     if scope.channel.type != ChannelType.GUILD_ANNOUNCEMENT:
         raise ApiError(WRONG_CHANNEL_TYPE)
     if body.webhook_channel_id == scope.channel.id:
@@ -90,9 +90,9 @@ async def follow_channel(scope: MessageScope, body: FollowChannelForm) -> Follow
 
 @operation(name="add_follower", needs=P.MANAGE_WEBHOOKS, commits=True)
 async def add_follower(scope: ChannelScope, body: FollowedChannel) -> FollowerObject:
-    """Create the webhook with which this channel follows another, unless there is one.
+    """Create the follower webhook for this channel.
 
-    If the channel follows already, the caller takes the place of the person who set that up.
+    If one already exists, the caller becomes its creator.
     """
     runtime, channel = scope.runtime, scope.channel
     if channel.type not in _TARGET_CHANNEL_TYPES:
@@ -138,7 +138,7 @@ async def add_follower(scope: ChannelScope, body: FollowedChannel) -> FollowerOb
     "GET", "/channels/{channel_id}/followers", needs=P.MANAGE_WEBHOOKS, rate=Rate(10, per=10)
 )
 async def list_channel_followers(scope: ChannelScope) -> list[ListedFollowerObject]:
-    """Return the guilds that follow a channel, each with the person who set that up."""
+    """Return the guilds that follow a channel, each with the user who set that up."""
     runtime = scope.runtime
     webhooks = await runtime.metadata.list_followers(scope.channel.id)
     await runtime.load_users(webhook.user_id for webhook in webhooks if webhook.user_id)
@@ -175,7 +175,7 @@ async def delete_channel_follower(scope: ChannelScope, webhook_id: int) -> None:
     commits=True,
 )
 async def crosspost_message(scope: MessageScope, message_id: int) -> MessageObject:
-    """Publish a message to the channel's followers. Those of others need MANAGE_MESSAGES."""
+    """Publish a message to the channel's followers. Others' messages require MANAGE_MESSAGES."""
     runtime = scope.runtime
     if scope.channel.type != ChannelType.GUILD_ANNOUNCEMENT:
         raise ApiError(WRONG_CHANNEL_TYPE)
@@ -194,7 +194,7 @@ async def crosspost_message(scope: MessageScope, message_id: int) -> MessageObje
         for webhook in await runtime.metadata.list_followers(scope.channel.id)
         if await get_followed_channel(runtime, scope.snapshot, webhook) is not None
     ]
-    # The rows come first. They do nothing until the journal has the message with its flag.
+    # Write the rows first. They have no effect until the flagged message reaches the journal.
     if copies:
         await runtime.write(copies)
         scope.rollback.append(partial(runtime.write, [], copies))

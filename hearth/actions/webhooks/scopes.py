@@ -1,4 +1,4 @@
-"""Scopes of webhooks: for their managers, and for callers with a token in the path."""
+"""Webhook scopes, for managers and for callers with a token in the path."""
 
 import hashlib
 import hmac
@@ -33,10 +33,9 @@ WEBHOOK_PERMISSIONS = (
 
 
 def get_webhook_permissions(snapshot: Snapshot, channel: Channel) -> int:
-    """Return `WEBHOOK_PERMISSIONS`, with MENTION_EVERYONE if the channel gives it to the role
-    @everyone.
+    """Return `WEBHOOK_PERMISSIONS`, plus MENTION_EVERYONE if @everyone has it in the channel.
 
-    It does not matter whether this role can see the channel or write in it.
+    Whether @everyone can view or post in the channel does not matter.
     """
     everyone = snapshot.required_guild.id
     bits = snapshot.roles[everyone].permissions
@@ -47,7 +46,7 @@ def get_webhook_permissions(snapshot: Snapshot, channel: Channel) -> int:
 
 
 def exceeds_bot_cap(scope: ChannelScope, webhook: Webhook) -> bool:
-    """Return whether a capped bot created a webhook, and could not create it here any more."""
+    """Return whether a capped bot created a webhook, and could not create it here anymore."""
     snapshot = scope.snapshot
     if webhook.user_id not in snapshot.integrations or not snapshot.required_guild.bots_capped:
         return False
@@ -57,12 +56,12 @@ def exceeds_bot_cap(scope: ChannelScope, webhook: Webhook) -> bool:
 
 @lru_cache(1)
 def hash_webhook_token(token: str) -> bytes:
-    """Return the hash by which a token is checked. Each call checks its token twice."""
+    """Hash a webhook token. Cached, because every request checks its token twice."""
     return hashlib.sha256(token.encode(errors="replace")).digest()
 
 
 class WebhookScope(ChannelScope):
-    """For those who may see the channel of the webhook `webhook_id`."""
+    """Admits members who can view the channel of `webhook_id`."""
 
     __slots__ = ("webhook",)
 
@@ -83,13 +82,13 @@ class WebhookScope(ChannelScope):
 
 
 class PathTokenScope(PublicScope):
-    """For callers with the token `webhook_token`. The header Authorization does not count."""
+    """Authenticates by a token in the path. The Authorization header is ignored."""
 
     token_in_path = True
 
 
 class WebhookTokenScope(WebhookScope, PathTokenScope):
-    """For callers with the token of the webhook. The caller is the webhook itself."""
+    """Authenticates by webhook token. The caller is the webhook itself."""
 
     _thread_id = 0
 
@@ -97,7 +96,7 @@ class WebhookTokenScope(WebhookScope, PathTokenScope):
     def rate_limit_principal(
         cls, aggregate: Aggregate, caller: Principal, params: Params
     ) -> Principal:
-        # The ID of a webhook is in each of its messages. Wrong tokens must not use up its limit.
+        # Webhook IDs are public, so invalid tokens must not consume the webhook's rate limit.
         try:
             return Principal(kind="webhook", user_id=_authenticate_webhook(aggregate, params).id)
         except ApiError:
@@ -119,7 +118,7 @@ class WebhookTokenScope(WebhookScope, PathTokenScope):
             raise ApiError(MISSING_PERMISSIONS)
 
     async def enter_thread(self, query: ThreadQuery) -> None:
-        """Go on in the thread of the webhook's channel that a query names, if it names one."""
+        """Switch to the thread given in the query, if any. It must be in the webhook's channel."""
         if query.thread_id:
             await self.runtime.archived_threads.load(self.aggregate, query.thread_id)
             self._thread_id = query.thread_id
@@ -127,7 +126,6 @@ class WebhookTokenScope(WebhookScope, PathTokenScope):
 
 
 def _get_webhook(aggregate: Aggregate, params: Params) -> Webhook:
-    """Return the webhook that the path names."""
     snapshot = aggregate.snapshot
     webhook = None if snapshot is None else snapshot.webhooks.get(int(params["webhook_id"]))
     if webhook is None:
@@ -136,7 +134,7 @@ def _get_webhook(aggregate: Aggregate, params: Params) -> Webhook:
 
 
 def _authenticate_webhook(aggregate: Aggregate, params: Params) -> Webhook:
-    """Return the webhook that the path names, if the path has its token."""
+    """Return the webhook in the path, after verifying its token."""
     webhook = _get_webhook(aggregate, params)
     if not hmac.compare_digest(
         webhook.token_hash, hash_webhook_token(str(params["webhook_token"]))

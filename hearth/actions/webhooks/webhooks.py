@@ -50,7 +50,7 @@ from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import AuditDraft, ChannelScope, GuildScope
 
 TOKEN_BYTES = 51
-"""Random bytes of a token. They give 68 characters, which discord.js insists on."""
+"""Encodes to 68 characters, the length that discord.js requires."""
 
 _MANAGE_PERMISSIONS = P.VIEW_CHANNEL | P.MANAGE_WEBHOOKS
 
@@ -72,9 +72,9 @@ async def create_webhook(scope: ChannelScope, body: WebhookCreate) -> WebhookObj
 async def add_webhook(
     scope: GuildScope, channel: Channel, body: WebhookCreate, application_id: int | None
 ) -> Webhook:
-    """Commit a new webhook in the caller's name. The caller holds the lock of the guild.
+    """Create a webhook on behalf of the caller, who must hold the guild lock.
 
-    Refuses callers who may not manage the webhooks of `channel`. `serialize_with_token` shows the
+    Raises unless the caller can manage webhooks in `channel`. Use `serialize_with_token` on the
     result.
     """
     runtime = scope.runtime
@@ -106,7 +106,7 @@ async def add_webhook(
 
 @operation("GET", "/channels/{channel_id}/webhooks", needs=P.MANAGE_WEBHOOKS)
 async def list_channel_webhooks(scope: ChannelScope) -> list[WebhookObject]:
-    """The webhooks of a channel."""
+    """List a channel's webhooks."""
     return await _serialize_webhooks(
         scope, webhooks_in_channel(scope.snapshot.webhooks.values(), scope.channel.id)
     )
@@ -114,7 +114,7 @@ async def list_channel_webhooks(scope: ChannelScope) -> list[WebhookObject]:
 
 @operation("GET", "/guilds/{guild_id}/webhooks", needs=P.MANAGE_WEBHOOKS)
 async def get_guild_webhooks(scope: GuildScope) -> list[WebhookObject]:
-    """The webhooks of all channels in which the caller may manage them."""
+    """List the webhooks in all channels where the caller can manage them."""
     channels, webhooks = scope.snapshot.channels, scope.snapshot.webhooks.values()
     used = {webhook.channel_id for webhook in webhooks}
     managed = {
@@ -129,7 +129,7 @@ async def get_guild_webhooks(scope: GuildScope) -> list[WebhookObject]:
 
 @operation("GET", "/webhooks/{webhook_id}")
 async def get_webhook(scope: WebhookScope) -> WebhookObject:
-    """One webhook. Needs MANAGE_WEBHOOKS, unless it belongs to the calling bot."""
+    """Get a webhook. Requires MANAGE_WEBHOOKS, unless it belongs to the calling bot."""
     if scope.webhook.application_id != scope.caller.user_id:
         scope.require(P.MANAGE_WEBHOOKS)
     return (await _serialize_webhooks(scope, [scope.webhook]))[0]
@@ -143,7 +143,7 @@ async def get_webhook(scope: WebhookScope) -> WebhookObject:
     body_bytes=IMAGE_BODY_BYTES,
 )
 async def update_webhook(scope: WebhookScope, body: WebhookPatch) -> WebhookObject:
-    """Change a webhook's name or image, or move it to another channel of the guild."""
+    """Update a webhook's name or avatar, or move it to another channel in the guild."""
     moved = scope.webhook
     if body.channel_id is not None and body.channel_id != moved.channel_id:
         channel = scope.snapshot.channels.get(body.channel_id)
@@ -156,9 +156,9 @@ async def update_webhook(scope: WebhookScope, body: WebhookPatch) -> WebhookObje
 
 @operation("POST", "/webhooks/{webhook_id}/token", needs=P.MANAGE_WEBHOOKS, commits=True)
 async def replace_webhook_token(scope: WebhookScope) -> WebhookObject:
-    """Give a webhook a new address. The old one stops working at once.
+    """Rotate a webhook's token. The old URL stops working immediately.
 
-    The caller takes over a paused webhook, which resumes it.
+    If the webhook is paused, the caller takes it over, which resumes it.
     """
     if scope.webhook.source_channel_id is not None:
         raise ApiError(WEBHOOK_WITHOUT_TOKEN)
@@ -185,7 +185,7 @@ async def delete_webhook(scope: WebhookScope) -> None:
 
 @operation("GET", "/webhooks/{webhook_id}/{webhook_token}")
 async def get_webhook_by_token(scope: WebhookTokenScope) -> WebhookObject:
-    """The webhook that a token belongs to."""
+    """Get a webhook by its token."""
     return serialize_with_token(scope.runtime, scope.webhook)
 
 
@@ -199,7 +199,7 @@ async def get_webhook_by_token(scope: WebhookTokenScope) -> WebhookObject:
 async def update_webhook_by_token(
     scope: WebhookTokenScope, body: WebhookProfilePatch
 ) -> WebhookObject:
-    """Change the name or image of the webhook that a token belongs to."""
+    """Update a webhook's name or avatar by its token."""
     return serialize_with_token(scope.runtime, await _update(scope, scope.webhook, body))
 
 
@@ -210,7 +210,7 @@ async def delete_webhook_by_token(scope: WebhookTokenScope) -> None:
 
 
 async def revoke_webhook(runtime: Runtime, webhook: Webhook) -> None:
-    """Delete a webhook in the server's name. The caller must not hold the lock of its guild."""
+    """Delete a webhook as the system. The caller must not hold the guild lock."""
     try:
         await dispatch(runtime, OPERATIONS["delete_webhook"], SYSTEM, {"webhook_id": webhook.id})
     except ApiError as exc:
@@ -220,7 +220,7 @@ async def revoke_webhook(runtime: Runtime, webhook: Webhook) -> None:
 
 
 def require_can_add_webhook(scope: GuildScope, channel: Channel) -> None:
-    """Refuse unless the caller may put one more webhook into a channel."""
+    """Raise unless the caller may put one more webhook into a channel."""
     permissions = scope.permissions_in(channel)
     if missing := _MANAGE_PERMISSIONS & ~permissions:
         raise missing_permissions(
@@ -291,7 +291,7 @@ def webhook_audit(before: Webhook | None, after: Webhook | None) -> AuditDraft:
 
 
 def _key_purpose(webhook: Webhook) -> str:
-    """Return the name of the key that seals a token. It fits this webhook only."""
+    """Return the key purpose that binds an encrypted token to this webhook."""
     return f"webhook {webhook.id}"
 
 
@@ -302,7 +302,7 @@ def _with_new_token(runtime: Runtime, webhook: Webhook) -> Webhook:
 
 
 def serialize_with_token(runtime: Runtime, webhook: Webhook) -> WebhookObject:
-    """Return a webhook with its token and address. Both are missing if the server's key is new."""
+    """Serialize a webhook with its token and URL. Both are omitted if the server key changed."""
     result = webhook_object(webhook)
     token = unseal(runtime.settings.key, _key_purpose(webhook), webhook.sealed_token)
     if token is not None:
@@ -314,9 +314,9 @@ def serialize_with_token(runtime: Runtime, webhook: Webhook) -> WebhookObject:
 async def _serialize_webhooks(
     scope: GuildScope, webhooks: Sequence[Webhook]
 ) -> list[WebhookObject]:
-    """Return webhooks for somebody who manages them.
+    """Serialize webhooks for a manager.
 
-    Only its own bot gets the token of an application's webhook: it posts in the application's name.
+    An application's webhook posts on its behalf, so only that application's bot gets the token.
     """
     if not webhooks:
         return []

@@ -19,13 +19,13 @@ class ApplicationEmoji(Struct, frozen=True, gc=False, kw_only=True):
 
 
 class ApplicationEmojis(Struct, gc=False):
-    """Reply of list_application_emojis."""
+    """Response of list_application_emojis."""
 
     items: list[EmojiObject]
 
 
 def application_emoji_object(emoji: ApplicationEmoji, user: User) -> EmojiObject:
-    """Return an emoji as it is shown, with the `user` who uploaded it."""
+    """Serialize an emoji with the `user` who uploaded it."""
     return EmojiObject(
         id=str(emoji.id),
         name=emoji.name,

@@ -1,4 +1,4 @@
-"""Applications as they are shown and changed (Discord reference, "Application resource")."""
+"""Application request and response models (Discord reference, "Application resource")."""
 
 from collections.abc import Iterator
 from typing import Annotated, Any, Literal
@@ -38,14 +38,14 @@ ELIGIBLE_SCOPES = tuple(scope for scope in OAUTH_SCOPES if scope != "profile")
 
 
 class InstallParamsObject(Struct, gc=False):
-    """The defaults of the link that adds a bot."""
+    """Default parameters for the bot's install link."""
 
     scopes: tuple[str, ...]
     permissions: str
 
 
 class InstallConfigObject(Struct, gc=False):
-    """The defaults of one way to install an application."""
+    """Default settings for one installation context."""
 
     oauth2_install_params: InstallParamsObject | UnsetType = UNSET
 
@@ -128,13 +128,13 @@ class ApplicationAllowance(Struct, gc=False):
 
 
 class BotTokenObject(Struct, gc=False):
-    """A new token of a bot. It is shown only this once."""
+    """A new bot token. It is shown only once."""
 
     token: str
 
 
 class ClientSecretObject(Struct, gc=False):
-    """A new client secret. It is shown only this once."""
+    """A new client secret. It is shown only once."""
 
     secret: str
 
@@ -149,7 +149,7 @@ Tags = Annotated[list[Annotated[str, Meta(max_length=20)]], Meta(max_length=5)]
 _UNSAFE_SCHEMES = frozenset(
     {"javascript", "vbscript", "data", "blob", "file", "about", "filesystem"}
 )
-"""Schemes that a browser would open in the name of Hearth's own pages."""
+"""URL schemes that a browser would open in Hearth's own origin."""
 
 
 class ApplicationCreate(Struct, kw_only=True):
@@ -167,14 +167,14 @@ class BotPatch(Struct, kw_only=True):
 
 @wire_name("Localized")
 class LocalizedDescription(Struct, kw_only=True):
-    """A description in the form of Discord's API description. Libraries send a plain text."""
+    """A description as Discord's OpenAPI spec defines it. Libraries send a plain string."""
 
     default: Description
     localizations: Annotated[dict[str, Description], Meta(max_length=1521)] | None = None
 
 
 class InstallParams(Struct, kw_only=True):
-    """The defaults of the link that adds a bot."""
+    """Default parameters for the bot's install link."""
 
     scopes: (
         Annotated[list[Literal["applications.commands", "bot"]], Meta(max_length=100)] | None
@@ -183,7 +183,7 @@ class InstallParams(Struct, kw_only=True):
 
 
 class InstallConfig(Struct, kw_only=True):
-    """The defaults of one way to install an application."""
+    """Default settings for one installation context."""
 
     oauth2_install_params: InstallParams | None = None
 
@@ -219,7 +219,7 @@ class ApplicationPatch(Form, kw_only=True):
     event_webhooks_types: Annotated[list[str], Meta(max_length=100)] | None = None
 
     def problems(self) -> Iterator[FormProblem]:
-        """Yield invalid addresses, and ways to install that Hearth lacks."""
+        """Yield errors for invalid URLs and unsupported installation contexts."""
         for name in ("interactions_endpoint_url", "custom_install_url"):
             url = getattr(self, name)
             if url and _url_scheme(url) not in ("http", "https"):
@@ -261,7 +261,7 @@ class ApplicationPatch(Form, kw_only=True):
         return values
 
     def _guild_install_params(self) -> InstallParams | UnsetType | None:
-        """Return the defaults for guilds, which have two places in a request."""
+        """Return the guild install parameters, which a request can set in two places."""
         config = (self.integration_types_config or {}).get(GUILD_INSTALL)
         if config is None or self.install_params is not UNSET:
             return self.install_params
@@ -279,7 +279,7 @@ def _with_intents(flags: int, requested: int) -> int:
 
 
 def _url_scheme(url: str) -> str:
-    """Return the scheme of a whole address, or "" for other texts."""
+    """Return the scheme of an absolute URL, or "" for anything else."""
     if not (url.isascii() and url.isprintable()) or " " in url or "\\" in url:
         return ""
     try:

@@ -1,4 +1,4 @@
-"""Reads of applications: a part of the `MetadataStore` port."""
+"""The `MetadataStore` queries for applications."""
 
 from typing import Protocol
 
@@ -19,9 +19,9 @@ class ApplicationStore(Protocol):
         ...
 
     async def list_application_emojis(self, application_id: int) -> list[ApplicationEmoji]:
-        """Return the emojis of an application, by ID."""
+        """Return an application's emojis, by ID."""
         ...
 
     async def get_request_log(self, application_id: int) -> RequestLog | None:
-        """Return the stored refusals of an application."""
+        """Return an application's request log."""
         ...

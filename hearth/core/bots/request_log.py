@@ -1,4 +1,4 @@
-"""The request log: the last refusals of an application, with their reasons and remedies."""
+"""Request log models: an application's recent failed requests, with reasons and remedies."""
 
 from collections.abc import Iterable
 from typing import Literal
@@ -9,19 +9,19 @@ from msgspec.structs import replace
 from hearth.core.wire_names import wire_name
 
 MAX_LOG_ENTRIES = 100
-"""Maximum entries in the request log of one application."""
+"""Maximum number of entries in the request log of one application."""
 
 RequestSource = Literal["rest", "gateway", "interaction"]
 
 
 @wire_name("Refusal")
 class RequestLogEntry(Struct, frozen=True, gc=False, kw_only=True):
-    """One entry. It never holds a token or the text of a message.
+    """A request log entry. It never contains a token or message content.
 
-    `subject` names the request, such as "POST /channels/1/messages", and is empty for a closed
-    connection. `code` is the error's code or the gateway's close code, and `status` the HTTP
-    status; 0 stands for none. `details` are the wrong fields, or the missing permissions or
-    intents. An entry stands for `count` equal refusals, the last of them at `at_ms`.
+    `subject` identifies the request, such as "POST /channels/1/messages", and is empty for a closed
+    connection. `code` is the error code or gateway close code, and `status` is the HTTP status; 0
+    means none. `details` lists invalid fields, or missing permissions or intents. One entry
+    represents `count` identical failures, most recently at `at_ms`.
     """
 
     source: RequestSource
@@ -37,14 +37,14 @@ class RequestLogEntry(Struct, frozen=True, gc=False, kw_only=True):
 
 @wire_name("RequestLog")
 class RequestLog(Struct, frozen=True, gc=False, kw_only=True):
-    """The refusals of an application, the newest first."""
+    """An application's failed requests, newest first."""
 
     application_id: int
     refusals: tuple[RequestLogEntry, ...] = ()
 
 
 def merge_log_entries(entries: Iterable[RequestLogEntry]) -> tuple[RequestLogEntry, ...]:
-    """Return the newest refusals, the newest first. Equal ones become one entry with a count."""
+    """Return the most recent entries, newest first, merging duplicates into one with a count."""
     merged: dict[RequestLogEntry, RequestLogEntry] = {}
     for entry in sorted(entries, key=lambda entry: -entry.at_ms):
         key = replace(entry, at_ms=0, count=1)

@@ -1,4 +1,4 @@
-"""The English texts of emails, notifications and pages that the server writes."""
+"""English strings for server-generated emails, notifications and pages."""
 
 from typing import Final
 

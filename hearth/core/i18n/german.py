@@ -1,4 +1,4 @@
-"""The German texts of emails, notifications and pages that the server writes."""
+"""German strings for server-generated emails, notifications and pages."""
 
 from typing import Final
 

@@ -1,4 +1,4 @@
-"""Chooses the language of a text by a locale, or by the header Accept-Language."""
+"""Selects a language from a locale or an Accept-Language header."""
 
 from typing import Final
 
@@ -10,7 +10,7 @@ LANGUAGES: Final = {entry.language: entry for entry in (ENGLISH, GERMAN)}
 
 
 def get_translations(accepted: str) -> Translations:
-    """Return the texts for a locale or an Accept-Language header; English if no language fits."""
+    """Return the translations for a locale or Accept-Language header, defaulting to English."""
     return LANGUAGES.get(_best_language_tag(accepted).partition("-")[0], ENGLISH)
 
 
@@ -23,7 +23,7 @@ def negotiate_locale(header: str) -> str:
 
 
 def _best_language_tag(accepted: str) -> str:
-    """Return the most wanted tag whose language has texts, in lowercase, or "" (RFC 9110)."""
+    """Return the most preferred supported language tag in lowercase, or "" (RFC 9110)."""
     candidates: list[tuple[float, str]] = []
     for entry in accepted[:1000].split(","):
         tag, _, rest = entry.partition(";")

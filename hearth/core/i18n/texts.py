@@ -1,11 +1,11 @@
-"""The texts that each language has. Gaps such as `{server}` are filled by `str.format`."""
+"""The strings that each language provides. `str.format` fills placeholders such as `{server}`."""
 
 from typing import Any
 
 from msgspec import Struct
 
 PluralForms = tuple[str, str]
-"""A text for one thing, and for several. `{count}` is their number."""
+"""Singular and plural forms, with `{count}` as the placeholder."""
 
 
 class AccountEmailTexts(Struct, frozen=True, gc=False, kw_only=True):
@@ -34,7 +34,7 @@ class DigestEmailTexts(Struct, frozen=True, gc=False, kw_only=True):
 
 
 class UnsubscribeTexts(Struct, frozen=True, gc=False, kw_only=True):
-    """The page behind the link that ends emails about missed messages."""
+    """The digest unsubscribe page."""
 
     ask: str
     ask_text: str
@@ -46,7 +46,7 @@ class UnsubscribeTexts(Struct, frozen=True, gc=False, kw_only=True):
 
 
 class NotificationTexts(Struct, frozen=True, gc=False, kw_only=True):
-    """Notifications. `hidden` has the titles that tell neither names nor text, by kind."""
+    """Notification strings. `hidden` maps each kind to a title without names or message text."""
 
     hidden: dict[str, str]
     messages: PluralForms
@@ -77,11 +77,11 @@ class NotificationTexts(Struct, frozen=True, gc=False, kw_only=True):
 
 
 class Translations(Struct, frozen=True, gc=False, kw_only=True):
-    """All texts in one language. `language` is its tag for pages and emails."""
+    """All strings for one language. `language` is its tag for pages and emails."""
 
     language: str
     date: str
-    """The form of a date with its time for `strftime`. The time zone is UTC."""
+    """The `strftime` format for a UTC date and time."""
     reset: AccountEmailTexts
     confirm: AccountEmailTexts
     address_changed: AccountEmailTexts
@@ -101,5 +101,5 @@ class Translations(Struct, frozen=True, gc=False, kw_only=True):
 
 
 def pluralize(forms: PluralForms, count: int, **values: Any) -> str:
-    """Return the text for this number of things."""
+    """Format the singular or plural form for `count`."""
     return forms[count != 1].format(count=count, **values)

@@ -1,4 +1,4 @@
-"""Rules for the people of an imported guild: their IDs, their names, and moves of authorship."""
+"""Rules for imported authors: IDs, names, and reassigning authorship."""
 
 import hashlib
 import re
@@ -16,43 +16,42 @@ from hearth.core.users import usernames
 from hearth.core.users.models import User
 
 MAX_NAME_LENGTH = 32
-"""Maximum characters of a name."""
 
 ALL_GUILDS = -1
-"""Stands for all foreign communities. None of them has this ID."""
+"""A sentinel guild ID that means every source guild."""
 
 PURGED = -2
-"""Stands for this server, in the objection that records the purge of an account."""
+"""A sentinel guild ID for objections that record a local account purge."""
 
 _MENTION = re.compile(r"<@(!?)([0-9]{1,19})>")
 
 _REPLACEMENT_ID_BASE = 1 << 56
-"""IDs that replace foreign ones lie between this and its double: in 2015 and early 2016."""
+"""Replacement IDs fall between this value and twice it, so they date from 2015 or early 2016."""
 
 
 def hash_author_id(key: bytes, guild_id: int, foreign_id: int) -> str:
-    """Return the keyed hash of a person in one foreign community, or in `ALL_GUILDS`.
+    """Return the keyed hash of a user ID within one source guild or `ALL_GUILDS`.
 
-    The service is no part of it: an export of Hearth has the IDs that an earlier import brought.
+    The service is not hashed, because a Hearth export keeps the IDs from earlier imports.
     """
     return keyed_hash(key, "imported author", f"{guild_id}/{foreign_id}".encode())[:16].hex()
 
 
 def author_hashes(key: bytes, origin: ImportOrigin, foreign_id: int) -> tuple[str, str]:
-    """Return the marks of a person for this origin's community, and for all communities."""
+    """Return a user's hashes for this origin's guild and for all guilds."""
     return hash_author_id(key, origin.foreign_id, foreign_id), hash_author_id(
         key, ALL_GUILDS, foreign_id
     )
 
 
 def derive_author_id(guild_id: int, id_hash: str, attempt: int) -> int:
-    """Return an ID for an author who cannot keep theirs. It tells nothing about the foreign ID."""
+    """Derive a replacement ID for an author. It reveals nothing about the foreign ID."""
     digest = hashlib.sha256(f"{guild_id}/{id_hash}/{attempt}".encode()).digest()
     return _REPLACEMENT_ID_BASE + int.from_bytes(digest[:7])
 
 
 def clean_display_name(text: str | None) -> str | None:
-    """Return a foreign name as it can be shown, or None if nothing visible is left."""
+    """Sanitize a foreign name for display. Return None if nothing visible remains."""
     spaced = display_names.clean_name((text or "")[: MAX_NAME_LENGTH * 4])
     kept = (each for each in spaced if display_names.name_problem(f"a{each}", 0, 2) is None)
     name = truncate("".join(kept).encode(errors="replace").decode(), MAX_NAME_LENGTH).strip()
@@ -60,20 +59,20 @@ def clean_display_name(text: str | None) -> str | None:
 
 
 def fold_names(*texts: str | None) -> str:
-    """Return names in the form in which a search finds them."""
+    """Normalize names for search."""
     return "\n".join(dict.fromkeys(usernames.normalize_username(text) for text in texts if text))
 
 
 def build_anonymous_user(id: int, guild_id: int) -> User:
-    """Return an imported author who asked for deletion."""
-    # Names of accounts have no capitals, so this one takes no name away, and no log-in finds it.
+    """Build the user for an imported author who requested deletion."""
+    # Real usernames are lowercase, so this one cannot collide with them or be used to log in.
     return User(
         id=id, username=f"Imported-{id:x}", imported_in=guild_id, imported_name="deleted_user"
     )
 
 
 def build_imported_user(id: int, guild_id: int, foreign: ForeignUser, nick: str | None) -> User:
-    """Return an imported author under the name that their messages had."""
+    """Build the user for an imported author, with the name their messages showed."""
     name = clean_display_name(foreign.global_name)
     username = clean_display_name(foreign.username) or name or "unknown"
     return replace(
@@ -85,7 +84,7 @@ def build_imported_user(id: int, guild_id: int, foreign: ForeignUser, nick: str 
 
 
 def referenced_user_ids(message: Message) -> Iterator[int]:
-    """Yield the IDs that a claim could move in a message, or has moved."""
+    """Yield the user IDs in a message that a claim could reassign or has reassigned."""
     if not message.by_webhook:
         yield message.author_id
     yield from message.mentions
@@ -100,9 +99,9 @@ def original_author_id(message: Message) -> int:
 
 
 def reattribute(message: Message, claimers: Mapping[int, int | None]) -> Message:
-    """Return a message as it is with these accounts for imported authors; None means no claim.
+    """Return a message with imported authors replaced by their claimants. None means unclaimed.
 
-    The message remembers each move, so the next call can take it back.
+    The message records each reassignment, so that a later call can reverse it.
     """
     for move in message.moves or ():
         if claimers.get(move.author_id, move.user_id) != move.user_id:

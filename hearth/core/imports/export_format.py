@@ -1,4 +1,4 @@
-"""File names and JSON of an exported community. `docs/operate/export.md` describes the format."""
+"""File names and JSON of an exported guild. `docs/operate/export.md` describes the format."""
 
 from typing import Any, cast
 
@@ -9,7 +9,7 @@ from hearth.core.imports.sanitize import Json
 FORMAT = "hearth-community"
 
 VERSION = 1
-"""The version of the format. New fields and files keep it, because readers ignore them."""
+"""The format version. Adding fields or files does not change it, because readers ignore them."""
 
 MANIFEST, GUILD = "manifest.json", "guild.json"
 THREADS, MEMBERS, BANS = "threads.jsonl", "members.jsonl", "bans.jsonl"
@@ -19,7 +19,7 @@ MISSING = "missing_files.txt"
 _STRING_NUMBER_FIELDS = frozenset(
     {"id", "permissions", "allow", "deny", "roles", "mention_roles", "applied_tags", "member_ids"}
 )
-"""Fields whose numbers can exceed 53 bits, beside those that end in `_id`."""
+"""Fields whose numbers can exceed 53 bits, besides those that end in `_id`."""
 
 _VERBATIM_FIELDS = frozenset({"embeds", "components", "poll", "message_snapshots"})
 
@@ -39,7 +39,7 @@ def messages_file(channel_id: int) -> str:
 
 
 def to_export_json(value: Struct) -> Json:
-    """Return a foreign object as JSON. IDs and permissions are texts, as in the API."""
+    """Convert a foreign object to JSON. IDs and permissions are strings, as in the API."""
     return _stringify_ids(to_builtins(value), as_text=False)
 
 

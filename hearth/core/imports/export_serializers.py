@@ -1,4 +1,4 @@
-"""Describes stored objects in the foreign model, for the export of a community."""
+"""Converts stored objects to the foreign model for a guild export."""
 
 from collections.abc import Callable, Mapping, Sequence
 
@@ -41,14 +41,14 @@ from hearth.core.serialization import timestamp
 from hearth.core.threads.models import DEFAULT_ARCHIVE_MINUTES, Thread
 
 ImageFiles = Mapping[str, str | None]
-"""The files of images in the export, by the path of their `Asset`."""
+"""Image file names in the export, by `Asset` path."""
 
 Marks = Sequence[tuple[MarkCount, Sequence[int]]]
 """The reactions and votes of a message, each with its users."""
 
 
 def guild_image_paths(snapshot: Snapshot) -> list[str]:
-    """Return the paths of the images that `serialize_guild` names."""
+    """Return the asset paths that `serialize_guild` references."""
     guild = snapshot.required_guild
     return [
         f"icons/{guild.id}",
@@ -89,7 +89,7 @@ def serialize_guild(snapshot: Snapshot, images: ImageFiles) -> ForeignGuild:
 
 
 def _shared_fields(stored: Struct, kind: type[Struct], *, exclude: Sequence[str] = ()) -> Json:
-    """Return the fields that a stored object has under the same name as a foreign `kind`."""
+    """Return the stored object's fields that also exist on the foreign type `kind`."""
     names = (name for name in kind.__struct_fields__ if name not in exclude)
     values = ((name, getattr(stored, name, None)) for name in names)
     return {name: [*v] if isinstance(v, tuple) else v for name, v in values if v is not None}  # pyright: ignore[reportUnknownVariableType]
@@ -133,9 +133,7 @@ def _optional_timestamp(wall_ms: int | None) -> str | None:
 
 
 def message_user_ids(message: Message) -> list[int]:
-    """Return the users that `MessageExporter.serialize` needs, beside those of reactions and
-    votes.
-    """
+    """Return the user IDs needed to serialize a message, excluding reactors and voters."""
     interaction_user_ids = () if message.interaction is None else message.interaction.user_ids
     author_ids = [] if message.by_webhook else [message.author_id]
     return [*author_ids, *(message.forward or message).mentions, *interaction_user_ids]
@@ -153,14 +151,14 @@ def message_emojis(message: Message, marks: Marks) -> list[ForeignEmoji]:
 
 
 def message_image_paths(message: Message, marks: Marks) -> list[str]:
-    """Return the paths of the images that `MessageExporter.serialize` names."""
+    """Return the asset paths that `MessageExporter.serialize` references."""
     via, paths = message.via, [f"stickers/{sticker.id}" for sticker in message.stickers]
     paths += [f"emojis/{each.id}" for each in message_emojis(message, marks)]
     return [*paths, f"avatars/{via.webhook_id}/{via.avatar}"] if via and via.avatar else paths
 
 
 class MessageExporter(Struct, kw_only=True):
-    """Describes messages. `file` returns the name of an attachment's file in the export."""
+    """Serializes messages. `file` returns an attachment's file name in the export."""
 
     users: Mapping[int, ForeignUser]
     images: ImageFiles

@@ -1,8 +1,8 @@
-"""A community as another service describes it. Every source of an import fills this one model.
+"""The intermediate model that every import source produces.
 
-Names and meanings are those of Discord's API, so `msgspec` decodes its replies with `strict=False`.
-Nothing here is trusted: texts may be too long, and IDs may refer to nothing. A `url` is whatever
-the source needs to find the file again.
+Field names and meanings follow Discord's API, so `msgspec` decodes its responses with
+`strict=False`. All of it is untrusted: strings may be too long, and IDs may be dangling. A `url` is
+whatever the source needs to locate the file.
 """
 
 from collections.abc import Sequence
@@ -12,7 +12,7 @@ from msgspec import Struct
 
 
 class ForeignUser(Struct, kw_only=True, omit_defaults=True, gc=False):
-    """An author, or somebody who was mentioned or has reacted."""
+    """An author, or someone who was mentioned or has reacted."""
 
     id: int
     username: str = ""
@@ -22,7 +22,7 @@ class ForeignUser(Struct, kw_only=True, omit_defaults=True, gc=False):
 
 
 class ForeignMember(Struct, kw_only=True, omit_defaults=True):
-    """A member of the old community."""
+    """A member of the source guild."""
 
     user: ForeignUser
     nick: str | None = None
@@ -31,21 +31,21 @@ class ForeignMember(Struct, kw_only=True, omit_defaults=True):
 
 
 class ForeignBan(Struct, kw_only=True, omit_defaults=True):
-    """A ban in the old community."""
+    """A ban in the source guild."""
 
     user: ForeignUser
     reason: str | None = None
 
 
 class ForeignColors(Struct, kw_only=True, omit_defaults=True):
-    """The further colors of a role with a gradient."""
+    """The additional colors of a gradient role."""
 
     secondary_color: int | None = None
     tertiary_color: int | None = None
 
 
 class ForeignRole(Struct, kw_only=True, omit_defaults=True):
-    """A role. The role @everyone has the ID of the community."""
+    """A role. The @everyone role has the ID of the guild."""
 
     id: int
     name: str = ""
@@ -61,7 +61,7 @@ class ForeignRole(Struct, kw_only=True, omit_defaults=True):
 
 
 class ForeignOverwrite(Struct, kw_only=True):
-    """A channel's rule for a role (`type` 0) or a member (`type` 1)."""
+    """A permission overwrite for a role (`type` 0) or a member (`type` 1)."""
 
     id: int
     type: int
@@ -70,7 +70,7 @@ class ForeignOverwrite(Struct, kw_only=True):
 
 
 class ForeignTag(Struct, kw_only=True, omit_defaults=True):
-    """A tag of a forum."""
+    """A forum's tag."""
 
     id: int
     name: str = ""
@@ -140,7 +140,7 @@ class ForeignEmoji(Struct, kw_only=True, omit_defaults=True):
 
 
 class ForeignSticker(Struct, kw_only=True, omit_defaults=True):
-    """A sticker of the community or of a message."""
+    """A sticker of the guild or of a message."""
 
     id: int
     name: str = ""
@@ -151,7 +151,7 @@ class ForeignSticker(Struct, kw_only=True, omit_defaults=True):
 
 
 class ForeignGuild(Struct, kw_only=True, omit_defaults=True):
-    """A community with its roles, channels, emojis and stickers, but without threads."""
+    """A guild with its roles, channels, emojis and stickers, but without threads."""
 
     id: int
     name: str
@@ -184,7 +184,7 @@ class ForeignGuild(Struct, kw_only=True, omit_defaults=True):
 
 
 class ForeignAttachment(Struct, kw_only=True, omit_defaults=True):
-    """A file of a message. Without a `url`, the source knows that it is lost."""
+    """A message attachment. Without a `url`, the file is unavailable."""
 
     id: int
     filename: str = ""
@@ -199,7 +199,7 @@ class ForeignAttachment(Struct, kw_only=True, omit_defaults=True):
 
 
 class ForeignReaction(Struct, kw_only=True, omit_defaults=True):
-    """One emoji under a message. `count` can exceed the number of `users`."""
+    """A reaction. `count` can exceed the number of `users`."""
 
     emoji: ForeignEmoji
     count: int = 0
@@ -226,11 +226,12 @@ class ForeignInteraction(Struct, kw_only=True, omit_defaults=True):
 
 
 class ForeignMessage(Struct, kw_only=True, omit_defaults=True, gc=False):
-    """A message. Its ID gives its time, and its `content` is Discord's Markdown.
+    """A message. Its ID encodes its timestamp, and `content` is Discord Markdown.
 
-    `embeds`, `components`, `poll` and `message_snapshots` have the forms of Discord's replies.
-    An image in them is copied if it has a `file_url` beside its `url`, or an `icon_file_url`.
-    Empty lists as defaults would start the garbage collector for every page, and delay posts.
+    `embeds`, `components`, `poll` and `message_snapshots` use Discord's response formats. Their
+    images are copied if they have a `file_url` next to `url`, or an `icon_file_url`. Defaults are
+    tuples, because empty lists would trigger garbage collection on every page and delay live
+    messages.
     """
 
     id: int
@@ -257,21 +258,21 @@ class ForeignMessage(Struct, kw_only=True, omit_defaults=True, gc=False):
     message_snapshots: Sequence[dict[str, Any]] = ()
     poll: dict[str, Any] | None = None
     voters: dict[int, list[ForeignUser]] = {}
-    """The people who chose each answer of the poll, by the answer's ID."""
+    """The users who chose each answer of the poll, by the answer's ID."""
     emojis: Sequence[ForeignEmoji] = ()
-    """The custom emojis in its texts and reactions, which may belong to other communities."""
+    """The custom emojis in its texts and reactions, which may belong to other guilds."""
     permalinks: Sequence[tuple[str, int, int]] = ()
-    """The URLs in `content` that mean messages of this community, with channel and message ID."""
+    """URLs in `content` that link to this guild's messages, with channel and message IDs."""
     parts_left_out: int = 0
     """The number of visible parts that this model has no field for."""
     synthetic: bool = False
-    """Whether the source has made it up, to open a thread. Reports do not count it."""
+    """Whether the source generated it as a thread starter. Reports do not count it."""
 
 
 class ImportLoss(Struct, frozen=True, kw_only=True):
-    """Something that does not come over.
+    """Something that could not be imported.
 
-    `reason` is a key that screens and commands put into words. `subject` names the file or channel.
+    `reason` is a key that the web client and CLI translate. `subject` is the file or channel name.
     """
 
     reason: str
@@ -280,7 +281,7 @@ class ImportLoss(Struct, frozen=True, kw_only=True):
 
 
 class SourceSurvey(Struct, kw_only=True):
-    """The result of looking at a source, before anything is written."""
+    """The result of inspecting a source before anything is written."""
 
     guild: ForeignGuild
     threads: int = 0
@@ -292,9 +293,9 @@ class SourceSurvey(Struct, kw_only=True):
     file_bytes: int = 0
     """The size of the attachments. A shared file counts once for each message."""
     stored_bytes: int | None = None
-    """The size of all different files and images, if the source knows it."""
+    """The size of all distinct files and images, if the source knows it."""
     exact: bool = True
     """False if the numbers of messages and files are estimates."""
     waiting_s: float = 0.0
-    """The expected time that the source itself takes, such as for its rate limits."""
+    """Estimated time spent waiting on the source, for example for rate limits."""
     losses: list[ImportLoss] = []

@@ -1,4 +1,4 @@
-"""Requests and replies of imports."""
+"""Request and response models for imports and export uploads."""
 
 from typing import Annotated, Literal
 
@@ -14,7 +14,6 @@ ImportAction = Literal["start", "pause", "resume", "finish", "undo", "discard"]
 BotToken = Annotated[str, Meta(min_length=1, max_length=200)]
 
 MAX_CHUNK_BYTES = 2 << 20
-"""Maximum bytes in one piece of an upload."""
 
 FileName = Annotated[str, Meta(min_length=1, max_length=255)]
 Size = Annotated[int, Meta(ge=0, le=1 << 50)]
@@ -27,7 +26,7 @@ class ImportSourceForm(Struct, kw_only=True):
     path: Annotated[str, Meta(max_length=4096)] = ""
     """A folder or zip file in the import folder. Only `hearth admin` may name an absolute path."""
     guild_id: Snowflake | None = None
-    """The community, if the source has several."""
+    """The guild, if the source has several."""
     token: BotToken | None = None
     address: Annotated[str, Meta(min_length=1, max_length=300)] | None = None
     """For "discord": another running Hearth, whose bot has the token."""
@@ -45,17 +44,17 @@ class ImportActionForm(Struct, kw_only=True):
     id: Snowflake
     step: ImportAction
     owner: Annotated[str, Meta(min_length=1, max_length=100)] | None = None
-    """For "start": the username or ID of the new community's owner."""
+    """For "start": the username or ID of the new guild's owner."""
     follow: bool = False
-    """For "start": keep fetching new messages until the step "finish"."""
+    """For "start": keep fetching new messages until the "finish" step."""
     open_channels: bool = False
     """For "start": show the check's `closed_channels` to all members."""
     token: BotToken | None = None
-    """For "resume": a new token of the bot."""
+    """For "resume": a new bot token."""
 
 
 class ReasonObject(Struct, kw_only=True):
-    """Something that was left out, or the cause of a stop. `text` is `reason` in English."""
+    """Something that was omitted, or the cause of a stop. `text` is `reason` in English."""
 
     reason: str
     text: str
@@ -71,13 +70,13 @@ class ClosedChannelObject(Struct):
 
 
 class PreflightObject(Struct, kw_only=True):
-    """The things that an import will bring and leave out, and its cost."""
+    """What an import will include and skip, and what it will cost."""
 
     counts: ImportCounts
     exact: bool
     """False if the numbers of messages and files are estimates."""
     again: bool
-    """True if an earlier import created the community. Then only new things are added."""
+    """True if an earlier import created the guild. Then only new things are added."""
     duration_s: int
     needed_bytes: int
     free_bytes: int | None
@@ -96,7 +95,7 @@ class ImportObject(Struct, kw_only=True):
     kind: str
     path: str
     address: str | None
-    """The other Hearth that a bot reads, in place of Discord."""
+    """The other Hearth that a bot reads, instead of Discord."""
     guild_id: str | None
     name: str
     owner_id: str | None
@@ -110,23 +109,23 @@ class ImportObject(Struct, kw_only=True):
     remaining_s: int | None
     done: ImportCounts
     losses: list[ReasonObject]
-    """The report: everything that was left out so far."""
+    """The report: everything that was omitted so far."""
     problem: ReasonObject | None
-    """The cause of the states failed and stopped, or why the last fetch of following failed."""
+    """Why the import failed or stopped, or why the last fetch in follow mode failed."""
     created_at: str
     started_at: str | None
     fetched_at: str | None
-    """The time at which everything had last come over."""
+    """When the import was last fully up to date."""
 
 
 class ImportList(Struct):
-    """All imports, the newest first."""
+    """All imports, newest first."""
 
     imports: list[ImportObject]
 
 
 class ImportUndoPreview(Struct, kw_only=True):
-    """The things that people have added since the import, which an undo deletes too."""
+    """What users have added since the import. An undo deletes it too."""
 
     members: int
     """Members besides the owner."""
@@ -153,7 +152,7 @@ class ImportUploadForm(Struct):
 
 
 class ImportChunkQuery(Struct):
-    """The place of a piece in its file. With `deflated`, the piece is compressed with zlib."""
+    """A chunk's offset in its file. With `deflated`, the chunk is zlib-compressed."""
 
     offset: Size = 0
     deflated: bool = False
@@ -161,11 +160,11 @@ class ImportChunkQuery(Struct):
 
 @wire_name("ImportPiece")
 class ImportChunk(RawBody):
-    """The bytes of a piece."""
+    """The bytes of a chunk."""
 
 
 class ImportUploadObject(Struct, kw_only=True):
-    """An upload. The next piece starts at `received`. It is complete when that is its `size`."""
+    """An upload. The next chunk starts at `received`, until that equals `size`."""
 
     upload: str
     name: str
@@ -185,7 +184,7 @@ class ImportFileObject(Struct, kw_only=True):
 
 
 class ImportFileList(Struct, kw_only=True):
-    """The import folder. In a `cluster`, it is the folder of the node that is the owner now."""
+    """The import folder's contents. In a `cluster`, this is the current leader's folder."""
 
     folder: str
     free_bytes: int

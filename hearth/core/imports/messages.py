@@ -65,14 +65,14 @@ from hearth.core.text.emoji import normalize_emoji
 from hearth.core.text.markdown_writer import escape
 
 MAX_CONTENT_LENGTH = 4000
-"""Maximum characters of an imported text. Discord's subscribers write as many."""
+"""Maximum length of imported content. This is Discord's limit for Nitro subscribers."""
 
 _M = MessageType
 _MESSAGE_TYPES = {
     **{int(each): int(each) for each in _M if each != _M.AUTO_MODERATION_ACTION},
     **dict.fromkeys((9, 10, 11), int(_M.GUILD_BOOST)),
 }
-"""The stored type for each foreign one. Alerts of automod would offer actions on nothing."""
+"""Local type by foreign type. Automod alerts are skipped, since their actions would not work."""
 
 _COMMANDS = (_M.CHAT_INPUT_COMMAND, _M.CONTEXT_MENU_COMMAND)
 _PUBLISHED = MessageFlag.CROSSPOSTED | MessageFlag.IS_CROSSPOST | MessageFlag.SOURCE_MESSAGE_DELETED
@@ -84,13 +84,13 @@ _NON_TIMESTAMP_BITS = (1 << 22) - 1
 
 
 def derive_id(near: int, *seed: object) -> int:
-    """Return an ID of the same millisecond as `near`. The same seed gives the same ID."""
+    """Derive a deterministic ID in the same millisecond as `near`."""
     digest = blake2b(repr((near, seed)).encode(), digest_size=4).digest()
     return near & ~_NON_TIMESTAMP_BITS | int.from_bytes(digest) & _NON_TIMESTAMP_BITS | 1
 
 
 def is_webhook_message(message: ForeignMessage) -> bool:
-    """Return whether the author is a webhook. Answers to interactions are their bot's own."""
+    """Return whether a webhook is the author. Interaction responses belong to their bot."""
     return (
         message.webhook_id not in (None, 0, message.application_id)
         and message.interaction is None
@@ -99,14 +99,14 @@ def is_webhook_message(message: ForeignMessage) -> bool:
 
 
 def has_supported_type(message: ForeignMessage) -> bool:
-    """Return whether Hearth has the type of a message."""
+    """Return whether Hearth supports the message's type."""
     return message.type in _MESSAGE_TYPES
 
 
 def unwrap_forward(
     message: ForeignMessage, losses: LossTracker
 ) -> tuple[ForeignMessage, Forward | None]:
-    """Return a forward with the content of its snapshot, as records have it."""
+    """Inline a forward's snapshot into the message, as the stored format requires."""
     foreign = as_dict(message.message_snapshots[0].get("message"))
     try:
         inner = msgspec.convert(
@@ -138,18 +138,18 @@ def count_files(message: ForeignMessage) -> int:
 
 
 def is_spoiler(file: ForeignAttachment) -> bool:
-    """Return whether a file is covered, by its flag or by its name."""
+    """Return whether a file is marked as a spoiler, by flag or by name."""
     return bool(file.flags & IS_SPOILER) or file.filename.startswith("SPOILER_")
 
 
 def find_custom_emojis(text: str) -> list[ForeignEmoji]:
-    """Return the different custom emojis in a text."""
+    """Return the distinct custom emojis in a text."""
     found = dict.fromkeys(_EMOJI.findall(text))
     return [ForeignEmoji(id=int(id), name=name, animated=bool(a)) for a, name, id in found]
 
 
 def referenced_users(message: ForeignMessage) -> Iterator[ForeignUser]:
-    """Yield everybody whom a message names, beside its author."""
+    """Yield every user that a message references, except its author."""
     yield from message.mentions[:MAX_MENTIONED_USERS]
     if "<@" in message.content:
         named = _MENTION.findall(message.content, 0, MAX_CONTENT_LENGTH)
@@ -163,7 +163,7 @@ def referenced_users(message: ForeignMessage) -> Iterator[ForeignUser]:
 
 
 class MessageMedia(Struct, gc=False):
-    """The parts of a message that needed the stores. `names` stand in for lost stickers."""
+    """The parts of a message that required I/O. `names` replace unavailable stickers."""
 
     via: WebhookOrigin | None = None
     forward: Forward | None = None
@@ -176,10 +176,10 @@ NO_MEDIA = MessageMedia()
 
 
 class ImportedMessageBuilder(Struct, kw_only=True):
-    """Builds the records of one page of a channel, and collects their `marks`.
+    """Builds the records for one page of a channel, and collects their `marks`.
 
-    `user_ids` has local IDs by foreign ID, and those in `excluded` leave no reactions and votes.
-    `threads` are the messages that started a public thread. `pins` counts the pins of the channel.
+    `user_ids` maps foreign IDs to local ones. Reactions and votes by `excluded` users are dropped.
+    `threads` holds the messages that started a public thread. `pins` is the channel's pin count.
     """
 
     channel: Channel
@@ -193,7 +193,7 @@ class ImportedMessageBuilder(Struct, kw_only=True):
     marks: list[LogEntry] = []
 
     def build(self, foreign: ForeignMessage, parts: MessageMedia) -> Message | None:
-        """Return the record of a message of a known type, or None if nothing is left of it."""
+        """Build the record for a supported message, or return None if it ends up empty."""
         content, via = foreign.content, parts.via
         author_id = via.webhook_id if via and via.name else self.user_ids[foreign.author.id]
         if via is None and foreign.application_id:  # A bot has the ID of its application.
@@ -240,7 +240,7 @@ class ImportedMessageBuilder(Struct, kw_only=True):
         return message
 
     def _placeholder(self, foreign: ForeignMessage) -> str:
-        """Return the text of a message whose content is lost. A thread always keeps its start."""
+        """Return placeholder text for lost content. Thread starters are always kept."""
         names = [
             ("||[{}]||" if is_spoiler(file) else "[{}]").format(
                 escape(file.filename[:200] or "file")
@@ -251,7 +251,7 @@ class ImportedMessageBuilder(Struct, kw_only=True):
         return "\n".join(names) or ("[…]" if starts_thread else "")
 
     def _convert_text(self, text: str) -> str:
-        """Return a text that can be stored, and whose mentions have the local IDs."""
+        """Sanitize text, and rewrite its mentions to local IDs."""
         text = sanitize_text(text[:MAX_CONTENT_LENGTH])
         return _MENTION.sub(self._rewrite_mention, text) if "<@" in text else text
 
@@ -272,7 +272,7 @@ class ImportedMessageBuilder(Struct, kw_only=True):
         return tuple(id for id in dict.fromkeys(foreign.mention_roles) if id in self.roles)
 
     def _with_type_fields(self, message: Message, foreign: ForeignMessage) -> Message:
-        """Add what belongs to the type. No reference shows a message of another channel."""
+        """Add type-specific fields. References never expose a message from another channel."""
         channel, kind, interaction = self.channel, message.type, foreign.interaction
         reference = foreign.message_reference or ForeignReference()
         if interaction is not None and kind in USER_MESSAGE_TYPES and valid_id(interaction.id):
@@ -323,7 +323,7 @@ class ImportedMessageBuilder(Struct, kw_only=True):
     def _with_rich_content(
         self, message: Message, foreign: ForeignMessage, parts: MessageMedia
     ) -> Message:
-        """Add files, stickers, embeds, components, the poll and the facts of a forward."""
+        """Add files, stickers, embeds, components, the poll and forward metadata."""
         files, flags, losses = parts.files, message.flags, self.losses
         attachments = tuple({file.id: file for file in files.values()}.values())
         content, components = "\n".join(filter(None, (message.content, *parts.names))), None
@@ -433,7 +433,7 @@ def _has_rich_content(message: Message) -> bool:
 
 
 def _convert_reference(reference: ForeignReference) -> MessageReference | None:
-    """Return a reference that readers get without the message that it names."""
+    """Return a reference that clients receive without the referenced message."""
     channel_id, message_id = valid_id(reference.channel_id), valid_id(reference.message_id) or 0
     if channel_id is None:
         return None

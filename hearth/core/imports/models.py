@@ -1,8 +1,8 @@
-"""The stored state of imports.
+"""Stored import state.
 
-An `ImportRun` is one run, from its check to its end. A community can have several. The ledger
-(`ImportedEntity`, `ImportedPage`) belongs to the community, and lists all that has ever come over.
-Nothing in the ledger comes a second time, so changes and deletions made here stay.
+An `ImportRun` covers one run, from preflight check to completion, and a guild can have several. The
+ledger (`ImportedEntity`, `ImportedPage`) belongs to the guild and lists everything ever imported.
+Nothing in it is imported twice, so local edits and deletions are preserved.
 """
 
 from enum import StrEnum
@@ -24,11 +24,11 @@ class SourceSpec(Struct, frozen=True, kw_only=True):
     path: str = ""
     """A folder or zip file: absolute, or relative to the import folder, which it must not leave."""
     guild_id: int | None = None
-    """The community, if the source has several."""
+    """The guild, if the source has several."""
     token: str = ""
-    """The token of the bot, for the kind "discord"."""
+    """The token of the bot, for the "discord" kind."""
     address: str | None = None
-    """Another running Hearth that takes the place of Discord."""
+    """The URL of another Hearth server to read instead of Discord."""
 
     def __repr__(self) -> str:
         return f"SourceWish(kind={self.kind!r})"
@@ -46,7 +46,7 @@ class ImportStatus(StrEnum):
     STOPPED = "stopped"
     """The source or the disk has failed. The import can be resumed."""
     FOLLOWING = "following"
-    """Everything has come over, and new messages are fetched now and then."""
+    """The import has caught up, and polls for new messages."""
     DONE = "done"
     UNDOING = "undoing"
     UNDONE = "undone"
@@ -62,7 +62,7 @@ BUSY_STATES = frozenset(
 
 
 class ImportCounts(Struct, frozen=True, kw_only=True):
-    """Numbers of things that an import expects, or has brought."""
+    """Expected or imported object counts."""
 
     channels: int = 0
     """Categories do not count."""
@@ -84,7 +84,7 @@ class ClosedChannel(Struct, frozen=True):
 
 
 class PreflightResult(Struct, frozen=True, kw_only=True):
-    """The result of the check."""
+    """The result of the preflight check."""
 
     counts: ImportCounts
     exact: bool = True
@@ -105,10 +105,10 @@ class ImportRun(Struct, frozen=True, kw_only=True):
     path: str = ""
     address: str | None = None
     token: bytes | None = None
-    """The sealed token of the bot, until the import no longer needs it."""
+    """The encrypted token of the bot, until the import no longer needs it."""
     source_guild_id: int | None = None
     guild_id: int | None = None
-    """The community, once the check knows it. It exists only after the start."""
+    """The guild, once the check knows it. It exists only after the start."""
     name: str = ""
     owner_id: int | None = None
     follow: bool = False
@@ -122,16 +122,16 @@ class ImportRun(Struct, frozen=True, kw_only=True):
     """The name of the channel that is being read."""
     losses: tuple[ImportLoss, ...] = ()
     reason: str = ""
-    """The reason of the states FAILED and STOPPED."""
+    """Why the import is FAILED or STOPPED."""
     subject: str = ""
     worked_ms: int = 0
     started_at_ms: int | None = None
     fetched_at_ms: int | None = None
-    """The time up to which everything has come over."""
+    """The time up to which everything has been imported."""
 
     @property
     def is_reimport(self) -> bool:
-        """Whether this run adds to a community that another run has created."""
+        """Whether this run adds to a guild that another run has created."""
         return self.checked is not None and self.checked.again
 
 
@@ -146,11 +146,10 @@ class ImportCursor(Struct, frozen=True, gc=False, kw_only=True):
 
 @wire_name("ImportedThing")
 class ImportedEntity(Struct, frozen=True, gc=False, kw_only=True):
-    """Something that has come over.
+    """A ledger entry for an imported object.
 
-    `kind` is "guild", "thread", or "part" for a role, channel, emoji or sticker. The `id` of
-    "guild" is that of the import that created the community. "gap CHANNEL_ID" is a message that
-    lacks files.
+    `kind` is "guild", "thread", or "part" for a role, channel, emoji or sticker. For "guild", `id`
+    is the import that created it. "gap CHANNEL_ID" marks a message with missing files.
     """
 
     guild_id: int
@@ -160,7 +159,7 @@ class ImportedEntity(Struct, frozen=True, gc=False, kw_only=True):
 
 @wire_name("ImportedPage")
 class ImportedPage(Struct, frozen=True, gc=False, kw_only=True):
-    """Messages of one channel that have come over. `ids` has 8 bytes for each, ascending."""
+    """A ledger page of one channel's imported messages. `ids` packs 8 bytes each, ascending."""
 
     channel_id: int
     first_id: int

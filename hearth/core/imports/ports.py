@@ -1,4 +1,4 @@
-"""The port of the places that a community is imported from."""
+"""Interfaces for imports: sources, stored runs, the import folder and Discord's API."""
 
 from collections.abc import AsyncIterator, Sequence
 from typing import Protocol
@@ -27,9 +27,9 @@ from hearth.core.imports.models import (
 
 
 class ImportSourceError(Exception):
-    """The source cannot go on. The import stops, and can be resumed.
+    """The source cannot continue. The import stops and can be resumed.
 
-    `reason` is a key that screens and commands put into words, such as "token_refused".
+    `reason` is a key such as "token_refused", which the web client and CLI translate.
     """
 
     def __init__(self, reason: str, subject: str = "") -> None:
@@ -38,7 +38,7 @@ class ImportSourceError(Exception):
 
 
 class FileUnavailableError(Exception):
-    """A file cannot be read. The import goes on without it. `reason` is that of a `ImportLoss`."""
+    """A file cannot be read, and the import continues without it. See `ImportLoss` for `reason`."""
 
     def __init__(self, reason: str) -> None:
         super().__init__(reason)
@@ -46,16 +46,16 @@ class FileUnavailableError(Exception):
 
 
 class FileHost(Protocol):
-    """The hosts from which the files that an export links to may be downloaded."""
+    """The hosts from which an export's linked files may be downloaded."""
 
     def can_fetch(self, url: str) -> bool:
-        """Return whether an address belongs to one of these hosts."""
+        """Return whether a URL belongs to one of these hosts."""
         ...
 
     def read(self, url: str, max_bytes: int) -> AsyncIterator[bytes]:
         """Yield a file.
 
-        Raises `FileUnavailableError`, or `ImportSourceError` if trying later could help.
+        Raises `FileUnavailableError`, or `ImportSourceError` if retrying could help.
         """
         ...
 
@@ -65,23 +65,22 @@ class FileHost(Protocol):
 
 
 class ImportSource(Protocol):
-    """One community at another service, or in an export.
+    """A guild on another service or in an export.
 
-    A source needs little memory however large the community is, and never blocks the event loop
-    for long. The same community gives the same IDs each time. Every method can raise
-    `ImportSourceError`.
+    A source uses little memory regardless of guild size, and never blocks the event loop for long.
+    IDs are stable across reads. Any method can raise `ImportSourceError`.
     """
 
     async def survey(self) -> SourceSurvey:
-        """Return what an import would bring, and what it would leave out."""
+        """Return what an import would include and skip."""
         ...
 
     async def get_guild(self) -> ForeignGuild:
-        """Return the community as it is now."""
+        """Return the guild's current state."""
         ...
 
     def iter_threads(self) -> AsyncIterator[list[ForeignChannel]]:
-        """Yield all threads and forum posts, also archived ones, in pages."""
+        """Yield all threads and forum posts, including archived ones, in pages."""
         ...
 
     def iter_members(self) -> AsyncIterator[list[ForeignMember]]:
@@ -101,7 +100,7 @@ class ImportSource(Protocol):
         ...
 
     def take_losses(self) -> list[ImportLoss]:
-        """Return what was left out since the last call."""
+        """Return and reset the losses recorded since the last call."""
         ...
 
     async def close(self) -> None:
@@ -113,14 +112,14 @@ class ImportSource(Protocol):
 
 
 class ImportStore(Protocol):
-    """The runs of imports, and everything that they have brought."""
+    """Import runs and the ledger."""
 
     async def get_import_run(self, id: int) -> ImportRun | None:
         """Return one import."""
         ...
 
     async def list_import_runs(self) -> list[ImportRun]:
-        """Return all imports, the oldest first."""
+        """Return all imports, oldest first."""
         ...
 
     async def list_import_cursors(self, import_id: int) -> list[ImportCursor]:
@@ -128,13 +127,13 @@ class ImportStore(Protocol):
         ...
 
     async def list_imported_entities(self, guild_id: int) -> list[ImportedEntity]:
-        """Return the ledger of a guild, without its messages."""
+        """Return a guild's ledger, without its messages."""
         ...
 
     async def list_imported_pages(
         self, channel_id: int, first: int, last: int
     ) -> list[ImportedPage]:
-        """Return the pages of a channel's ledger that reach into a range of message IDs."""
+        """Return a channel's ledger pages that overlap a range of message IDs."""
         ...
 
     async def get_last_imported_id(self, channel_id: int) -> int:
@@ -144,7 +143,7 @@ class ImportStore(Protocol):
     async def find_conflicting_message_ids(
         self, message_ids: Sequence[int], channel_id: int
     ) -> set[int]:
-        """Return those of these IDs that rows about messages of other channels have."""
+        """Return the IDs that rows for messages in other channels already use."""
         ...
 
 
@@ -159,7 +158,7 @@ class ImportFile(Struct, frozen=True, kw_only=True):
     received: int
     changed_at_ms: int
     upload: str = ""
-    """The key of its upload. Lists have it only for unfinished uploads."""
+    """The upload key. Listings include it only for unfinished uploads."""
 
 
 class UnknownUploadError(Exception):
@@ -167,7 +166,7 @@ class UnknownUploadError(Exception):
 
 
 class UploadSpaceError(Exception):
-    """The disk has too little space for an upload. It lacks `missing_bytes`."""
+    """The disk is `missing_bytes` short of the space needed for an upload."""
 
     def __init__(self, missing_bytes: int) -> None:
         super().__init__(missing_bytes)
@@ -175,36 +174,36 @@ class UploadSpaceError(Exception):
 
 
 class InvalidChunkError(Exception):
-    """A piece reaches beyond the end of its file, or cannot be unpacked."""
+    """A chunk extends past the end of its file, or cannot be decompressed."""
 
 
 class ImportFolder(Protocol):
-    """The exports on the disk of this machine. Only the owner process uses them."""
+    """The export files on this machine's disk. Only the leader uses them."""
 
     path: str
     shared: bool
-    """False if another machine can become the owner, and may lack these files."""
+    """False if a machine without these files can become the leader."""
 
     def available_bytes(self) -> int:
-        """Return how many bytes still fit on the disk."""
+        """Return the available disk space."""
         ...
 
     async def list(self) -> list[ImportFile]:
-        """Return the exports and the unfinished uploads, the newest first."""
+        """Return the exports and the unfinished uploads, newest first."""
         ...
 
     async def begin_upload(self, name: str, size: int, fingerprint: str) -> ImportFile:
-        """Return the upload of this file: a new one, or the earlier one. Raises `UploadSpaceError`.
+        """Start or resume uploading a file. Raises `UploadSpaceError`.
 
-        The upload gets another name if `name` is taken.
+        The upload is renamed if `name` is taken.
         """
         ...
 
     async def append(self, upload: str, offset: int, data: bytes, *, deflated: bool) -> ImportFile:
-        """Store a piece durably if it starts where the received bytes end, and else ignore it.
+        """Durably store a chunk if it starts at the current offset, and ignore it otherwise.
 
-        The last piece moves the file into the folder. Raises `UnknownUploadError`,
-        `InvalidChunkError` and `UploadSpaceError`.
+        The last chunk moves the file into the folder. Raises `UnknownUploadError`,
+        `InvalidChunkError` or `UploadSpaceError`.
         """
         ...
 
@@ -213,10 +212,7 @@ class ImportFolder(Protocol):
         ...
 
     async def detect_format(self, path: str) -> str:
-        """Return "dce", "slack" or "hearth" by the content of an export.
-
-        Raises `ImportSourceError`.
-        """
+        """Detect an export's format: "dce", "slack" or "hearth". Raises `ImportSourceError`."""
         ...
 
 
@@ -224,7 +220,7 @@ class ImportFolder(Protocol):
 
 
 class BotGuild(Struct, kw_only=True):
-    """A community that a bot is in. `lacks` names the permissions that a whole import needs."""
+    """A guild that a bot is in. `lacks` lists the missing permissions for a complete import."""
 
     id: str
     name: str
@@ -234,7 +230,7 @@ class BotGuild(Struct, kw_only=True):
 
 
 class BotReport(Struct, kw_only=True):
-    """A bot, its communities, and the links that add it to another one.
+    """A bot, its guilds, and the links that add it to another one.
 
     `invite_url` asks for the least permissions. With `administrator_invite_url`, the bot also reads
     private channels. `missing_intents` has MESSAGE_CONTENT and GUILD_MEMBERS until they are on.
@@ -252,7 +248,7 @@ class DiscordClient(Protocol):
     """Requests to Discord, or to the Hearth at `address`. Each can raise `ImportSourceError`."""
 
     def open_source(self, token: str, guild_id: int, address: str | None = None) -> ImportSource:
-        """Return a community as the source of an import. Nothing is requested yet."""
+        """Return a guild as the source of an import. Nothing is requested yet."""
         ...
 
     async def describe_bot(self, token: str, address: str | None = None) -> BotReport:
@@ -262,34 +258,34 @@ class DiscordClient(Protocol):
     async def send_dm(
         self, token: str, user_id: int, text: str, address: str | None = None
     ) -> None:
-        """Send a direct message. The reason is "direct_refused" if the person accepts none."""
+        """Send a direct message. Fails with "direct_refused" if the user does not accept DMs."""
         ...
 
     async def post_message(
         self, token: str, channel_id: int, text: str, address: str | None = None
     ) -> int:
-        """Post a message that mentions nobody, and return its ID.
+        """Post a message that mentions no one, and return its ID.
 
         The reason is "post_refused" if the bot cannot write in the channel.
         """
         ...
 
     def login_url(self, client_id: str, redirect_uri: str, state: str) -> str:
-        """Return the page where a person allows an application to learn who they are."""
+        """Return the OAuth2 authorization URL for the `identify` scope."""
         ...
 
     async def identify(
         self, client_id: str, client_secret: str, redirect_uri: str, code: str
     ) -> ForeignUser:
-        """Return the person who came back from that page with `code`.
+        """Exchange an authorization code, and return its user.
 
-        The reason is "login_refused" for a bad code, and "application_refused" for a bad secret.
+        Fails with "login_refused" for a bad code, and "application_refused" for a bad secret.
         """
         ...
 
 
 async def open_bot_source(discord: DiscordClient, spec: SourceSpec) -> ImportSource:
-    """Return the community that `spec` names, or else the only one that its bot is in."""
+    """Open the guild in `spec`, defaulting to the bot's only guild."""
     guild_id = spec.guild_id
     if guild_id is None:
         bot = await discord.describe_bot(spec.token, spec.address)
@@ -303,5 +299,5 @@ async def open_bot_source(discord: DiscordClient, spec: SourceSpec) -> ImportSou
 
 
 def discord_unavailable() -> DiscordClient:
-    """Refuse, in a process that sends no requests."""
+    """Raise, as the placeholder for processes that make no outbound requests."""
     raise ImportSourceError("source_unreachable")

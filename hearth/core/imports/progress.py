@@ -1,4 +1,4 @@
-"""Rules of an import's course: its steps, its cost, its progress and its report."""
+"""An import's allowed actions, cost estimates, progress and loss report."""
 
 from collections import Counter
 from collections.abc import Iterable
@@ -10,10 +10,10 @@ from hearth.core.imports.forms import ImportAction
 from hearth.core.imports.models import ImportCounts, ImportRun, ImportStatus
 
 MESSAGES_PER_S, FILES_PER_S, FILE_BYTES_PER_S = 2_000, 20, 10_000_000
-"""The speeds that the check expects."""
+"""Throughput assumed by the preflight check."""
 
 MESSAGE_BYTES, TEXT_OVERHEAD_FACTOR = 400, 4
-"""Disk space of a message in log and search index: these bytes, and this multiple of its text."""
+"""Disk usage per message in the log and index: fixed bytes plus a multiple of the text size."""
 
 MAX_SUBJECTS = 100
 """Subjects that a report names for one reason. Further losses are counted without a subject."""
@@ -21,7 +21,7 @@ MAX_SUBJECTS = 100
 MAX_SUBJECT_LENGTH = 200
 
 _NOT_SAVED = "dce_files_not_saved"
-"""The reason that advises to export with --media. Only the check sees it."""
+"""The reason that recommends exporting with --media. Only the preflight check detects it."""
 
 _EQUIVALENT_REASONS = {
     _NOT_SAVED: "file_not_in_source",
@@ -29,7 +29,7 @@ _EQUIVALENT_REASONS = {
     "slack_files_hidden": "file_not_in_source",
     "slack_links_expired": "slack_file_refused",
 }
-"""Reasons of a check, each with the reason under which the import counts the same files."""
+"""Maps preflight reasons to the reason under which the import counts the same files."""
 
 _STEPS_BY_STATE: dict[str, list[ImportAction]] = {
     ImportStatus.CHECKING: ["discard"],
@@ -45,13 +45,13 @@ _STEPS_BY_STATE: dict[str, list[ImportAction]] = {
 
 
 def available_steps(run: ImportRun) -> list[ImportAction]:
-    """Return the steps that an operator can take now. A later run has no undo of its own."""
+    """Return the actions currently available. A reimport cannot be undone separately."""
     blocked = {"undo": run.is_reimport, "resume": run.reason == "community_deleted"}
     return [step for step in _STEPS_BY_STATE.get(run.state, []) if not blocked.get(step)]
 
 
 def estimate_duration_s(survey: SourceSurvey) -> int:
-    """Return the expected time of an import."""
+    """Estimate an import's duration."""
     writing_s = sum(survey.messages.values()) / MESSAGES_PER_S
     files_s = survey.files / FILES_PER_S + survey.file_bytes / FILE_BYTES_PER_S
     return int(max(writing_s, survey.waiting_s) + files_s) + 1
@@ -65,7 +65,7 @@ def estimate_message_bytes(survey: SourceSurvey) -> int:
 
 
 def percent_done(run: ImportRun) -> int:
-    """Return the progress. It is 100 only once everything has come over."""
+    """Return the progress percentage, which reaches 100 only when everything is imported."""
     if run.fetched_at_ms is not None:
         return 100
     expected = 0 if run.checked is None else run.checked.counts.messages
@@ -73,7 +73,7 @@ def percent_done(run: ImportRun) -> int:
 
 
 def estimate_remaining_s(run: ImportRun) -> int | None:
-    """Return the time that a running import still needs, or None if nothing tells it."""
+    """Estimate a running import's remaining time, or return None if it is unknown."""
     if run.state != ImportStatus.RUNNING or run.checked is None or run.fetched_at_ms is not None:
         return None
     remaining = run.checked.counts.messages - run.messages_read
@@ -93,9 +93,9 @@ def add_counts(one: ImportCounts, other: ImportCounts) -> ImportCounts:
 def merge_losses(
     known: Iterable[ImportLoss], new: Iterable[ImportLoss], *, repeated: bool = False
 ) -> tuple[ImportLoss, ...]:
-    """Return a report with further losses. It has one line for each reason and subject.
+    """Merge losses into a report with one entry per reason and subject.
 
-    `repeated` losses are found again at each resumption, so their counts do not add up.
+    `repeated` losses are rediscovered on every resume, so their counts are not summed.
     """
     lines = Counter({(loss.reason, loss.subject): loss.count for loss in known})
     subjects = Counter(reason for reason, _ in lines)
@@ -112,7 +112,7 @@ def merge_losses(
 
 
 def build_loss_report(run: ImportRun) -> tuple[ImportLoss, ...]:
-    """Return all that a started import has left out, also for reasons that only its check saw."""
+    """Return all of a started import's losses, including those only the preflight check saw."""
     if run.started_at_ms is None or run.checked is None:
         return ()
     losses, same = run.losses, _EQUIVALENT_REASONS[_NOT_SAVED]
@@ -133,5 +133,5 @@ def build_loss_report(run: ImportRun) -> tuple[ImportLoss, ...]:
 
 
 def sanitize_subject(text: str) -> str:
-    """Return a foreign name in a form that every database stores."""
+    """Truncate a foreign name and remove characters that a database could reject."""
     return text[:MAX_SUBJECT_LENGTH].replace("\0", "").encode(errors="replace").decode()

@@ -1,4 +1,4 @@
-"""The reasons why an import leaves something out or stops, as keys with their English sentences."""
+"""The reasons for which an import skips something or stops, with their English messages."""
 
 REASONS: dict[str, str] = {
     # The job
@@ -58,7 +58,6 @@ REASONS: dict[str, str] = {
     "message_parts_left_out": "Messages lost parts that Hearth cannot show, such as game invites"
     " or an app's controls.",
     "too_many_pins": "Pins were left out. A channel can have 250.",
-    # Authors
     # Discord's API
     "token_refused": "The bot token was refused. Reset the token in the Developer Portal, and enter"
     " the new one.",
@@ -176,7 +175,7 @@ REASONS: dict[str, str] = {
     "file_unreadable": "Files of the export could not be read. Check their permissions.",
     "file_damaged": "Files in the zip file are damaged or cut short.",
     "file_not_in_export": "Files that messages refer to are missing from the export.",
-    # Exports of Hearth
+    # Hearth exports
     "export_too_new": "A later version of Hearth wrote this export. Update this server first.",
     "export_without_community": "The export lacks a readable manifest or community. Export again.",
     "export_part_missing": "The export lacks the messages of these channels.",
@@ -187,5 +186,5 @@ REASONS: dict[str, str] = {
 
 
 def describe_reason(reason: str) -> str:
-    """Return the sentence of a reason. A reason of a later version stands for itself."""
+    """Return the message for a reason. Unknown reasons from newer versions are returned as is."""
     return REASONS.get(reason, reason)

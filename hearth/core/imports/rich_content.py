@@ -1,6 +1,6 @@
-"""Turns the embeds, components and polls of foreign messages into their stored forms.
+"""Converts the embeds, components and polls of foreign messages to their stored formats.
 
-They arrive as JSON of an unknown form. `FilesByUrl` finds an image among the files of the message.
+The input is untrusted JSON of any shape. Images are resolved through `FilesByUrl`.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -41,7 +41,7 @@ from hearth.core.serialization import encode, timestamp
 from hearth.core.text.emoji import normalize_emoji
 
 FilesByUrl = Mapping[str, Attachment]
-"""The files of a message by each address that the source has for them."""
+"""A message's files, keyed by every URL the source uses for them."""
 
 _EMBED_TYPES = {
     **{name: name for name in ("poll_result", *preview_embeds.PREVIEW_TYPES)},
@@ -54,14 +54,14 @@ _MAX_URL_LENGTH = 2048
 _MAX_FIELDS = 25
 
 _MAX_DEPTH = 8
-"""Maximum levels of JSON that are read. Valid components have fewer."""
+"""Maximum JSON nesting depth. Valid components are shallower."""
 
 _IMAGE_KEYS = (("url", "file_url"), ("icon_url", "icon_file_url"))
-"""The keys of an image's address for readers, and of its address in the source."""
+"""Key pairs for an image's display URL and source URL."""
 
 
 def _walk_objects(value: object, depth: int = _MAX_DEPTH) -> Iterator[Json]:
-    """Yield all objects in JSON, each before those inside it."""
+    """Yield all objects in a JSON value, parents first."""
     for each in [found] if (found := as_dict(value)) else as_dicts(value):
         yield each
         for inner in each.values() if depth else ():
@@ -69,9 +69,9 @@ def _walk_objects(value: object, depth: int = _MAX_DEPTH) -> Iterator[Json]:
 
 
 def find_image_urls(parts: Sequence[Json]) -> list[tuple[str, str]]:
-    """Return the images of embeds or components as pairs of their two addresses, each once.
+    """Return the distinct (display URL, source URL) pairs in embeds or components.
 
-    The second address is empty unless the source can read the image.
+    The source URL is empty if the source cannot read the image.
     """
     pairs = (
         (as_text(each.get(url_key)), as_text(each.get(source_key)))
@@ -89,7 +89,7 @@ def _find_file(image: Json, files: FilesByUrl, keys: Sequence[str]) -> Attachmen
 
 
 class _EmbedConverter:
-    """Reads the embeds of one message, and notes whether anything was left out."""
+    """Converts one message's embeds, and records whether anything was dropped."""
 
     def __init__(self, files: FilesByUrl) -> None:
         self._files, self._remaining = files, embeds.MAX_EMBED_CHARACTERS
@@ -160,7 +160,7 @@ class _EmbedConverter:
 
 
 def convert_embeds(raw: Sequence[Json], files: FilesByUrl, losses: LossTracker) -> bytes | None:
-    """Return the stored form of embeds, within Hearth's limits and without unsafe addresses."""
+    """Return the stored form of embeds, within Hearth's limits and without unsafe URLs."""
     converter = _EmbedConverter(files)
     result = [converter.embed(each) for each in raw[: embeds.MAX_EMBEDS]]
     if converter.truncated or len(raw) > embeds.MAX_EMBEDS:
@@ -176,9 +176,9 @@ def convert_embeds(raw: Sequence[Json], files: FilesByUrl, losses: LossTracker) 
 def convert_components(
     raw: Sequence[Json], files: FilesByUrl, losses: LossTracker, *, version_2: bool
 ) -> bytes | None:
-    """Return the stored form of components, or None if a request with them would be refused.
+    """Convert components for storage, or return None if they are invalid.
 
-    Buttons and selects are disabled, because no application would answer them.
+    Buttons and select menus are disabled, because no application would handle them.
     """
     try:
         parsed = msgspec.convert(_link_files(list(raw), files), Components, strict=False)
@@ -193,7 +193,7 @@ def convert_components(
 
 
 def _link_files(value: object, files: FilesByUrl, depth: int = 2 * _MAX_DEPTH) -> Any:
-    """Return JSON whose texts can be stored, and whose images name the files of the message."""
+    """Sanitize strings in JSON, and point its images at the message's files."""
     if not depth:
         return None
     if isinstance(value, list):

@@ -1,4 +1,4 @@
-"""Makes foreign texts, numbers and IDs fit, and counts what is lost on the way."""
+"""Sanitizes foreign strings, numbers and IDs, and tracks what is lost."""
 
 import re
 from collections import Counter
@@ -13,16 +13,16 @@ from hearth.core.text.unicode import truncate
 Json = dict[str, Any]
 
 MAX_SUBJECTS = 200
-"""Maximum losses with a subject between two reports. Further ones are only counted."""
+"""Maximum number of losses with a subject between two reports. The rest are only counted."""
 
 _UNSTORABLE = re.compile("[\x00\ud800-\udfff]")
-"""PostgreSQL cannot store NUL, and UTF-8 has no form for half of a surrogate pair."""
+"""PostgreSQL cannot store NUL, and UTF-8 cannot encode lone surrogates."""
 
 _NOT_IN_NAMES = re.compile("[\x00-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]")
 
 
 def sanitize_text(text: str) -> str:
-    """Return a text with U+FFFD in place of each character that cannot be stored."""
+    """Return a text with U+FFFD instead of each character that cannot be stored."""
     if text.isascii() and "\x00" not in text:
         return text
     return _UNSTORABLE.sub("\ufffd", text)
@@ -48,9 +48,7 @@ class LossTracker:
         return [ImportLoss(reason=key[0], subject=key[1], count=n) for key, n in counts.items()]
 
     def clean_text(self, text: str | None, maximum: int, subject: str = "") -> str | None:
-        """Return a text that can be stored, with at most `maximum` characters; None if it is
-        empty.
-        """
+        """Sanitize text and truncate it to `maximum` characters. Return None if it is empty."""
         if text and len(text) > maximum:
             self.add("text_cut", subject)
         return sanitize_text(truncate(text, maximum)) if text else None
@@ -63,12 +61,12 @@ class LossTracker:
 
 
 def clamp(value: int, minimum: int, maximum: int) -> int:
-    """Return the nearest number between two limits."""
+    """Clamp a value to a range."""
     return max(minimum, min(value, maximum))
 
 
 def valid_id(id: int | None) -> int | None:
-    """Return a number if it can be an ID."""
+    """Return the number if it is a valid ID, or else None."""
     return id if id is not None and 0 < id <= MAX_ID else None
 
 
@@ -77,23 +75,23 @@ def as_timestamp_ms(text: object) -> int | None:
     return parse_timestamp(text) if isinstance(text, str) else None
 
 
-# Values in JSON of an unknown form. A value of the wrong type counts as missing.
+# Accessors for untrusted JSON. A value of the wrong type counts as missing.
 
 
 def as_text(value: object) -> str:
-    """Return a text that can be stored."""
+    """Return the value as a sanitized string."""
     return sanitize_text(value) if isinstance(value, str) else ""
 
 
 def as_number(value: object) -> int | None:
-    """Return a number from 0 to the greatest ID, which may be written as a text."""
+    """Return the value as an integer from 0 to `MAX_ID`. Numeric strings are accepted."""
     if isinstance(value, str) and value.isascii() and value.isdecimal() and len(value) <= 19:
         value = int(value)
     return value if type(value) is int and 0 <= value <= MAX_ID else None
 
 
 def as_dict(value: object) -> Json:
-    """Return an object."""
+    """Return the value if it is an object, or else an empty one."""
     return cast("Json", value) if isinstance(value, dict) else {}
 
 

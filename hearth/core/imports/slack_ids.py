@@ -1,8 +1,8 @@
-"""Makes snowflakes for Slack's things. A later export of a workspace gives the same ones again.
+"""Derives snowflake IDs for Slack objects. They are stable across exports of a workspace.
 
-The ID of a message is its time in milliseconds, then 10 bits of microseconds, then the `slot` of
-its channel. No two messages of a channel have the same time. The index gives a message a spare slot
-if another channel with the same slot has a message of the same microsecond.
+A message ID consists of its time in milliseconds, 10 bits of microseconds, and its channel's
+`slot`. Timestamps are unique within a channel. If two channels with the same slot have a message in
+the same microsecond, one message gets a spare slot.
 """
 
 import re
@@ -20,9 +20,9 @@ SLOT_MASK = (1 << 12) - 1
 
 _TS = re.compile(r"([0-9]{1,11})(?:\.([0-9]{1,6})[0-9]*)?")
 _SLACK_EPOCH_S = 1_325_376_000
-"""Start of 2012, before Slack had any user."""
+"""The start of 2012, before Slack had any users."""
 _NAME_ID_BASE = 1 << 54
-"""Start of the IDs of people. They stand for early 2015, before Discord had any user."""
+"""The base for user IDs. They date from early 2015, before Discord had any users."""
 
 
 def parse_slack_ts(ts: str | float | None) -> int:
@@ -35,17 +35,17 @@ def parse_slack_ts(ts: str | float | None) -> int:
 
 
 def predates_snowflakes(micros: int) -> bool:
-    """Return whether a time lies before 2015, where snowflakes start."""
+    """Return whether a time is before the snowflake epoch in 2015."""
     return micros < EPOCH_MS * 1000
 
 
 def channel_slot(name: str) -> int:
-    """Return the lowest 12 bits of the messages of a channel."""
+    """Return the low 12 bits for a channel's message IDs."""
     return _hash(name) & SLOT_MASK & ~(STARTER_BIT | SPARE_BIT)
 
 
 def make_message_id(micros: int, slot: int) -> int:
-    """Return the ID of a message. Before 2015, each second takes a millisecond of 2015."""
+    """Return a message ID. Each second before 2015 is mapped to a millisecond in 2015."""
     if predates_snowflakes(micros):
         seconds, counter = divmod(micros, 1_000_000)
         return first_id(EPOCH_MS + seconds - _SLACK_EPOCH_S) | counter % 1024 << 12 | slot
@@ -53,7 +53,7 @@ def make_message_id(micros: int, slot: int) -> int:
 
 
 def id_from_name(name: str) -> int:
-    """Return the ID of something without a time of creation, such as a person."""
+    """Derive an ID for an object without a creation time, such as a user."""
     return _NAME_ID_BASE + _hash(name) % _NAME_ID_BASE
 
 

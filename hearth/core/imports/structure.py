@@ -1,6 +1,6 @@
-"""Turns a foreign community, its roles, channels and threads into stored objects.
+"""Converts a foreign guild and its roles, channels and threads to stored objects.
 
-The check before an import and the import itself run the same rules.
+The preflight check and the import share these rules.
 """
 
 import re
@@ -45,7 +45,7 @@ from hearth.core.threads.forums import MAX_APPLIED_TAGS, MAX_TAGS, ChannelFlag, 
 from hearth.core.threads.models import DEFAULT_ARCHIVE_MINUTES, PINNED, searchable_name
 
 MAX_EXPRESSIONS = 1000
-"""Maximum emojis, and maximum stickers, including those that only old messages show."""
+"""Maximum number of emojis, and maximum stickers, including those that only old messages show."""
 
 LOTTIE = 3
 """The format type of stickers that Hearth cannot show."""
@@ -74,7 +74,7 @@ def _valid_choice(value: V, choices: Any, default: V) -> V:
 
 
 def convert_guild(foreign: ForeignGuild, owner_id: int, losses: LossTracker) -> tuple[Guild, Role]:
-    """Return a new guild without images and channels, and its role @everyone."""
+    """Return a new guild without images and channels, and its @everyone role."""
     guild = Guild(
         id=foreign.id,
         owner_id=owner_id,
@@ -93,7 +93,7 @@ def convert_guild(foreign: ForeignGuild, owner_id: int, losses: LossTracker) -> 
         default_message_notifications=clamp(foreign.default_message_notifications, 0, 1),
         preferred_locale=_valid_choice(foreign.preferred_locale, Locale, "en-US"),
     )
-    # The first could lock the new owner out, and the second would publish the community.
+    # The first could lock the new owner out, and the second would publish the guild.
     losses.add("settings_left_out", "mfa_level", bool(foreign.mfa_level))
     losses.add("settings_left_out", "widget_enabled", foreign.widget_enabled)
     source = next((role for role in foreign.roles if role.id == foreign.id), None)
@@ -113,16 +113,16 @@ def _known_permissions(bits: int, subject: str, losses: LossTracker) -> int:
 
 
 def collect_ids(foreign: ForeignGuild) -> list[int]:
-    """Return the valid IDs of a community's roles, channels, emojis and stickers."""
+    """Return the valid IDs of a guild's roles, channels, emojis and stickers."""
     parts = (*foreign.roles, *foreign.channels, *foreign.emojis, *foreign.stickers)
     return [id for part in parts if (id := valid_id(part.id))]
 
 
 class StructureBuilder:
-    """Builds the objects that a guild lacks. Call `build_roles` first: the other methods need them.
+    """Builds the objects that a guild is missing. Call `build_roles` first.
 
-    IDs in `taken` belong to something outside the guild, and IDs from `future` on could be made
-    here later.
+    IDs in `taken` are used outside the guild, and IDs from `future` on could still be generated
+    locally.
     """
 
     def __init__(
@@ -290,13 +290,13 @@ class StructureBuilder:
         )
 
     def _build_overwrites(self, channel: ForeignChannel, *, opened: bool) -> tuple[Overwrite, ...]:
-        """Return the rules of a channel. If a rule that denies access is lost, it is hidden."""
+        """Return a channel's overwrites. If a denial cannot be imported, hide the channel."""
         source = channel.permission_overwrites
         kept: dict[int, Overwrite] = {}
         access_unknown = source is None and not opened
         for overwrite in source or ():
             if overwrite.type == OverwriteType.MEMBER:
-                continue  # These rules wait for a claim, with the imported author.
+                continue  # Stored with the imported author until it is claimed.
             if overwrite.type != OverwriteType.ROLE or overwrite.id not in self._role_ids:
                 lost = overwrite.type != OverwriteType.ROLE or overwrite.id in self._lost_roles
                 access_unknown |= lost and bool(
@@ -323,7 +323,7 @@ class StructureBuilder:
         return (Overwrite(self._guild_id, OverwriteType.ROLE, deny=P.VIEW_CHANNEL),)
 
     def with_special_channels(self, foreign: ForeignGuild, new: Sequence[Channel]) -> Guild:
-        """Return the guild with those of its special channels that are among the new ones."""
+        """Return the guild with its unset special channels filled in from the new channels."""
         guild, types = self._snapshot.required_guild, {each.id: each.type for each in new}
         named = {
             name: getattr(foreign, name)
@@ -455,5 +455,5 @@ def _valid_color(color: int | None) -> int | None:
 
 
 def sanitize_emoji_name(name: str | None) -> str:
-    """Return the name of a custom emoji with the characters and the length that Hearth allows."""
+    """Sanitize a custom emoji name to the allowed characters and length."""
     return re.sub(r"[^A-Za-z0-9_]", "_", (name or "")[:32]).ljust(2, "_")

@@ -1,4 +1,4 @@
-"""Events of automod (Discord topic, "Gateway events"), and of queues that wait for moderators."""
+"""Events for automod (Discord topic "Gateway events") and for moderation queues."""
 
 from typing import Any, ClassVar
 
@@ -57,7 +57,7 @@ class RuleDeleted(RuleCreated):
 
 
 class AutomodExecution(Struct, frozen=True, gc=False, kw_only=True):
-    """One action that a rule has taken. A blocked message has no ID, and a name no channel."""
+    """An executed rule action. A blocked message has no ID, and a name match has no channel."""
 
     rule_id: int
     trigger_type: int
@@ -126,7 +126,7 @@ class ProfileActionExecuted(ActionExecuted):
 @event("REPORTS_UPDATE", intent=USERS_ONLY_INTENT, needs=P.MODERATE_MEMBERS)
 @wire_name("ReportsUpdate")
 class ReportsUpdate(Event):
-    """The reports of a guild changed. Each moderator reads the list again, as far as they may."""
+    """A guild's reports changed. Moderators' clients reload the list."""
 
     subject: ReportSubject | None = None
 

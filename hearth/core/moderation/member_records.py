@@ -1,4 +1,4 @@
-"""The records that moderators keep of people, and the forms and replies of the members page."""
+"""Moderation records for members, and the request and response models for member search."""
 
 from collections.abc import Iterable
 from typing import Annotated, Literal
@@ -15,12 +15,15 @@ from hearth.core.wire_names import wire_name
 DAY_MS = 86_400_000
 
 MAX_BULK_MEMBERS = 200
-"""Maximum members in one action."""
+"""Maximum number of members in one action."""
 
 
 @wire_name("Arrival")
 class JoinSource(Struct, frozen=True, gc=False, kw_only=True):
-    """The invite with which a person last joined a guild. It outlives invite and membership."""
+    """The invite that a user last joined a guild with.
+
+    It outlives the invite and the membership.
+    """
 
     guild_id: int
     user_id: int
@@ -30,7 +33,7 @@ class JoinSource(Struct, frozen=True, gc=False, kw_only=True):
 
 @wire_name("FormerName")
 class FormerName(Struct, frozen=True, gc=False, kw_only=True):
-    """A name that a person had as a member of a guild. `folded` is its form for searches."""
+    """A member's former name. `folded` is normalized for search."""
 
     guild_id: int
     user_id: int
@@ -41,7 +44,7 @@ class FormerName(Struct, frozen=True, gc=False, kw_only=True):
 
 @wire_name("MemberFlag")
 class MemberFlag(Struct, frozen=True, gc=False, kw_only=True):
-    """A moderator's mark on a person. It stays if the person leaves and comes back."""
+    """A moderator's flag on a user. It persists if the user leaves and rejoins."""
 
     guild_id: int
     user_id: int
@@ -49,7 +52,7 @@ class MemberFlag(Struct, frozen=True, gc=False, kw_only=True):
 
 @wire_name("ModeratorNote")
 class ModeratorNote(Struct, frozen=True, gc=False, kw_only=True):
-    """A text about a person, for the moderators of a guild."""
+    """A note about a user, visible to a guild's moderators."""
 
     id: int
     guild_id: int
@@ -71,7 +74,7 @@ def day_to_date(day: int) -> str:
     return timestamp(day * DAY_MS)[:10]
 
 
-# The members page
+# Member search
 
 Signal = Literal["flagged", "reported", "timed_out", "queued", "automod"]
 """A reason for moderators to look at a member."""
@@ -89,7 +92,7 @@ class MemberPageQuery(Form, kw_only=True):
 
 
 class RosterQuery(MemberPageQuery, kw_only=True):
-    """Query of find_guild_members. A member must fit all fields."""
+    """Query parameters for find_guild_members. Members must match all fields."""
 
     query: Annotated[str, Meta(max_length=100)] = ""
     role_id: Snowflake | None = None
@@ -144,7 +147,7 @@ class MembersAction(Form, kw_only=True):
 
 @wire_name("Failure")
 class BulkActionFailure(Struct, gc=False, kw_only=True):
-    """A user whom an action left out, with the error."""
+    """A user for whom a bulk action failed, with the error."""
 
     user_id: str
     code: int
@@ -158,7 +161,7 @@ class MembersActionObject(Struct, gc=False, kw_only=True):
     failed: list[BulkActionFailure]
 
 
-# The panel for a person
+# Moderation records
 
 
 class NoteCreate(Form, kw_only=True):
@@ -167,13 +170,13 @@ class NoteCreate(Form, kw_only=True):
     content: Annotated[str, Meta(min_length=1, max_length=1000)]
 
     def problems(self) -> Iterable[FormProblem]:
-        """Yield an error for a note of white space only."""
+        """Yield an error for a whitespace-only note."""
         if not self.content.strip():
             yield ("content",), "BASE_TYPE_REQUIRED", "This field is required"
 
 
 class ModeratorNoteObject(Struct, gc=False, kw_only=True):
-    """A note of a moderator. Its ID has the time."""
+    """A moderator note. Its ID encodes the creation time."""
 
     id: str
     user_id: str
@@ -182,7 +185,7 @@ class ModeratorNoteObject(Struct, gc=False, kw_only=True):
 
 
 def moderator_note_object(note: ModeratorNote) -> ModeratorNoteObject:
-    """Return a note for a reply."""
+    """Serialize a note."""
     return ModeratorNoteObject(
         id=str(note.id),
         user_id=str(note.user_id),
@@ -200,7 +203,7 @@ class FormerNameObject(Struct, gc=False, kw_only=True):
 
 @wire_name("ArrivalObject")
 class JoinSourceObject(Struct, gc=False, kw_only=True):
-    """The invite of a person. `code` is null for callers who may not list invites."""
+    """The invite of a user. `code` is null for callers who may not list invites."""
 
     code: str | None
     inviter_id: str | None
@@ -208,10 +211,10 @@ class JoinSourceObject(Struct, gc=False, kw_only=True):
 
 @wire_name("PersonObject")
 class MemberRecordObject(Struct, gc=False, kw_only=True):
-    """Everything that the moderators of a guild know of a person.
+    """A user's moderation record in a guild.
 
-    `banned` is null without BAN_MEMBERS, `actions` without VIEW_AUDIT_LOG, and `notes` for the
-    person themselves. `users` are the people whom the other fields name.
+    `banned` is null without BAN_MEMBERS, `actions` is null without VIEW_AUDIT_LOG, and `notes` is
+    null in your own record. `users` lists the users that other fields reference.
     """
 
     user: UserObject

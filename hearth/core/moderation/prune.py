@@ -1,4 +1,4 @@
-"""Forms and replies of prune (Discord reference, "Guild resource")."""
+"""Request and response models for pruning (Discord reference, "Guild resource")."""
 
 from collections.abc import Sequence
 from typing import Annotated
@@ -12,30 +12,31 @@ DEFAULT_DAYS = 7
 
 Days = Annotated[int, Meta(ge=1, le=30)]
 RoleIds = Annotated[str, Meta(max_length=5000, pattern=r"^([0-9]{1,19}(, ?[0-9]{1,19})*)?$")]
-"""IDs with commas between them. discord.py adds spaces."""
+"""Comma-separated IDs. discord.py adds spaces."""
 
 _Text = Annotated[str, Meta(max_length=5000)]
-"""`RoleIds` beside a list. msgspec 0.22 crashes on a pattern there, so `parse_role_ids` checks
-it.
+"""`RoleIds` for use in a union with a list.
+
+msgspec 0.22 crashes on a pattern there, so `parse_role_ids` validates it instead.
 """
 
 
 def parse_role_ids(given: Sequence[str | int] | str | None) -> frozenset[int]:
-    """Return the IDs in `include_roles`. Libraries send lists, or texts with commas."""
+    """Parse `include_roles`. Libraries send lists or comma-separated strings."""
     parts = [given] if isinstance(given, str) else given or ()
     texts = (each.strip() for part in parts for each in str(part).split(","))
     return frozenset(parse_path_id("include_roles", text) for text in texts if text)
 
 
 class PruneQuery(Form, kw_only=True):
-    """Query of preview_prune_guild."""
+    """Query parameters for preview_prune_guild."""
 
     days: Days = DEFAULT_DAYS
     include_roles: Annotated[list[RoleIds], Meta(max_length=250)] | None = None
 
 
 class PrunedMembersQuery(MemberPageQuery, kw_only=True):
-    """Query of list_prunable_members."""
+    """Query parameters for list_prunable_members."""
 
     days: Days = DEFAULT_DAYS
     include_roles: Annotated[list[RoleIds], Meta(max_length=250)] | None = None

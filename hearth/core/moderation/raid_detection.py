@@ -1,7 +1,4 @@
-"""Detects raids: compares the joins of the last minutes with a guild's own normal.
-
-docs/decisions/0099-raids.md explains the numbers.
-"""
+"""Detects raids by comparing recent joins with the guild's own baseline."""
 
 from collections import Counter
 from collections.abc import Iterable
@@ -14,29 +11,29 @@ HOUR_MS: Final = 60 * MINUTE_MS
 DAY_MS: Final = 24 * HOUR_MS
 
 WINDOWS: Final = ((MINUTE_MS, 1), (10 * MINUTE_MS, 2), (HOUR_MS, 6))
-"""The periods in which joins are counted, each with its limit in multiples of a minute's."""
+"""The windows in which joins are counted, each with its multiple of the per-minute limit."""
 
 MIN_JOIN_LIMIT: Final = 10
 """Joins in a minute that raise the alarm in a quiet guild."""
 
 BASELINE_MULTIPLIER: Final = 3
-"""The limit of a busy guild, in multiples of its normal."""
+"""A busy guild's limit, as a multiple of its baseline."""
 
 HISTORY_DAYS: Final = 28
-"""Days of history that the normal is taken from."""
+"""Days of history used for the baseline."""
 
 OUTLIER_DAYS: Final = 2
-"""The busiest days that do not count as normal, such as a launch or an earlier raid."""
+"""How many of the busiest days are ignored, such as a launch or an earlier raid."""
 
 ESTABLISHED_MEMBERS, ESTABLISHED_AGE_MS = 50, 7 * DAY_MS
-"""A guild has a normal once this many members have stayed this long. Before, no alarm is raised."""
+"""Automatic alarms start once this many members have stayed this long."""
 
 MIN_POSTING_NEWCOMERS: Final = 3
-"""Joins in a minute from which the messages of these newcomers count too."""
+"""Joins per minute at which the newcomers' messages also count."""
 
 
 class JoinBaseline(Struct, frozen=True, gc=False):
-    """The most joins of a busy day in each of the `WINDOWS`, as measured at `wall_ms`."""
+    """Peak joins on a typical busy day for each of the `WINDOWS`, measured at `wall_ms`."""
 
     wall_ms: int
     peaks: tuple[int, ...]
@@ -58,7 +55,7 @@ class JoinBaseline(Struct, frozen=True, gc=False):
 
 
 def measure_join_baseline(joined_ms: Iterable[int], wall_ms: int) -> JoinBaseline:
-    """Return a guild's normal from the times at which its members joined."""
+    """Compute a guild's baseline from its members' join times."""
     times = list(joined_ms)
     first, last = wall_ms - HISTORY_DAYS * DAY_MS, wall_ms - HOUR_MS
     minutes = Counter(time // MINUTE_MS for time in times if first <= time < last)
@@ -92,7 +89,7 @@ class JoinMeter:
 
     def __init__(self) -> None:
         self.newcomers: dict[int, Newcomer] = {}
-        """By user ID, the oldest first."""
+        """By user ID, oldest first."""
         self.baseline: JoinBaseline | None = None
 
     def record_join(self, user_id: int, wall_ms: int) -> None:
@@ -112,7 +109,7 @@ class JoinMeter:
         return True
 
     def joined_since(self, first_ms: int) -> list[int]:
-        """Return the users who joined after a time, the newest first."""
+        """Return the users who joined after a time, newest first."""
         found: list[int] = []
         for user_id in reversed(self.newcomers):
             if self.newcomers[user_id].joined_ms <= first_ms:

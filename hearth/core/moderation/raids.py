@@ -1,4 +1,4 @@
-"""Requests and replies of raid protection (Discord reference, "Incidents data object")."""
+"""Request and response models for raid protection (Discord reference, "Incidents data object")."""
 
 from collections.abc import Iterable
 from typing import Annotated, Literal
@@ -9,11 +9,11 @@ from hearth.core.serialization import Form, Snowflake, parse_timestamp
 from hearth.core.validation import FormProblem
 
 MAX_RAID_QUEUE_SIZE = 1000
-"""Maximum members that join the raid queue. Then invites pause completely."""
+"""Once the raid queue reaches this size, invites are paused entirely."""
 
 
 class IncidentsObject(Struct, gc=False, kw_only=True):
-    """The ends of a guild's pauses. `raid_detected_at` stays until moderators have decided."""
+    """When a guild's pauses end. `raid_detected_at` is set until moderators resolve the raid."""
 
     invites_disabled_until: str | None
     dms_disabled_until: str | None
@@ -51,7 +51,7 @@ class RaidProtectionObject(Struct, gc=False, kw_only=True):
 
 
 class RaidProtectionPatch(Struct, kw_only=True):
-    """Body of update_raid_protection. `active` raises or ends the alarm by hand."""
+    """Body of update_raid_protection. `active` raises or ends the alarm manually."""
 
     enabled: bool | UnsetType = UNSET
     joins_per_minute: Annotated[int, Meta(ge=3, le=1000)] | UnsetType | None = UNSET
@@ -68,7 +68,7 @@ class QueueDecision(Struct, kw_only=True):
 
 
 class QueueOutcome(Struct, gc=False, kw_only=True):
-    """The members whom a decision let in or removed, and the number of those who still wait."""
+    """The members who were admitted or removed, and how many are still waiting."""
 
     user_ids: list[str]
     waiting: int

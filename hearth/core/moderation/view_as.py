@@ -1,4 +1,4 @@
-"""Forms and replies that show a guild as others see it, now or after a change of permissions."""
+"""Request and response models for viewing a guild as someone else and for permission dry runs."""
 
 from collections.abc import Iterable
 from typing import Annotated, Literal
@@ -14,7 +14,10 @@ from hearth.core.wire_names import wire_name
 
 
 class ViewQuery(Form, kw_only=True):
-    """Query of view_guild_as: a member, or somebody with these roles. The default is @everyone."""
+    """Query parameters for view_guild_as: a member, or someone with these roles.
+
+    The default is @everyone.
+    """
 
     user_id: Snowflake | None = None
     role_id: Annotated[list[Snowflake], Meta(max_length=250)] | None = None
@@ -26,14 +29,17 @@ class ViewQuery(Form, kw_only=True):
 
 
 class ViewObject(Struct, gc=False, kw_only=True):
-    """Somebody's permissions in a guild, and by ID in each channel that the caller sees."""
+    """Someone's permissions in a guild, and by ID in each channel that the caller sees."""
 
     permissions: str
     channels: dict[str, str]
 
 
 class PermissionExplanationQuery(Struct, kw_only=True):
-    """Query of explain_channel_permission. `permission` is a name, such as SEND_MESSAGES."""
+    """Query parameters for explain_channel_permission.
+
+    `permission` is a name, such as SEND_MESSAGES.
+    """
 
     permission: Annotated[str, Meta(max_length=100)] = "VIEW_CHANNEL"
 

@@ -1,4 +1,4 @@
-"""Events about a person's notifications. Discord has none of them."""
+"""Notification events. These are Hearth extensions."""
 
 from typing import Any
 

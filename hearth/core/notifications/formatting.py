@@ -1,4 +1,4 @@
-"""Writes the texts of notifications. Everything that people wrote stays plain text."""
+"""Formats notifications. User content is always rendered as plain text."""
 
 from collections.abc import Callable, Sequence
 from datetime import UTC, datetime, tzinfo
@@ -19,13 +19,13 @@ from hearth.core.text.unicode import ellipsize, single_line
 from hearth.core.users.models import User
 
 MAX_BODY_LENGTH: Final = 240
-"""Maximum characters of a message in a notification."""
+"""Maximum length of a message in a notification."""
 
 MAX_NAME_LENGTH: Final = 60
-"""Maximum characters of a name in a title."""
+"""Maximum length of a name in a title."""
 
 BURST_TAG: Final = "burst"
-"""The tag of the notification that stands for many channels."""
+"""The tag for a notification that combines many channels."""
 
 NotificationKind = Literal["message", "mention", "dm", "call"]
 
@@ -39,11 +39,11 @@ KIND_BY_RULE: Final[dict[str, NotificationKind]] = {
     "keyword": "mention",
     "all_messages": "message",
 }
-"""The kind of notification for each reason of `core.notifying`."""
+"""The notification kind for each rule that `decide` can return."""
 
 
 class ChannelLocation(Struct, frozen=True, gc=False, kw_only=True):
-    """Where a message was written. In a private channel, the guild is 0 and has no name."""
+    """Where a message was posted. For DMs, the guild ID is 0 and the guild name is empty."""
 
     guild_id: int
     channel_id: int
@@ -52,7 +52,7 @@ class ChannelLocation(Struct, frozen=True, gc=False, kw_only=True):
 
     @property
     def title(self) -> str:
-        """The name of the place: `#general · Den`, or the name of a group; nothing for a DM."""
+        """The display name: `#general · Guild`, a group DM's name, or "" for a DM."""
         if not self.guild_id:
             return _shorten_name(self.channel)
         return f"#{_shorten_name(self.channel)} · {_shorten_name(self.guild)}"
@@ -84,9 +84,9 @@ def build_channel_notification(
     silent: bool,
     badge: int,
 ) -> Notification:
-    """Return the one notification of a channel. `count` are its messages that nobody has read.
+    """Build a channel's notification. `count` is the number of unread messages.
 
-    Without `text`, the notification names nobody and no place.
+    Without `text`, it reveals no users or channels.
     """
     strings = texts.notifications
     title, icon = strings.hidden[kind], ""
@@ -153,7 +153,7 @@ def build_call_notification(
     *,
     text: bool,
 ) -> Notification:
-    """Return the notification of a call that rings."""
+    """Build the notification for an incoming call."""
     strings = texts.notifications
     title = strings.call.format(name=_shorten_name(caller)) if text else strings.hidden["call"]
     return Notification(
@@ -175,7 +175,7 @@ def call_tag(channel_id: int) -> str:
 
 
 def build_dismissal(tag: str, at_ms: int, badge: int, texts: Translations) -> Notification:
-    """Return what takes away the notification with this tag."""
+    """Build the push that dismisses the notification with this tag."""
     return Notification(
         tag=tag,
         title=texts.notifications.hidden["read"],
@@ -194,7 +194,7 @@ def _message_path(location: ChannelLocation, message_id: int) -> str:
 
 
 def notification_icon(user: User) -> str:
-    """Return the path of a user's image, or nothing."""
+    """Return the path of a user's avatar, or ""."""
     return f"/cdn/avatars/{user.id}/{user.avatar}.png?size=128" if user.avatar else ""
 
 
@@ -245,7 +245,7 @@ def _format_timestamp(source: str, strings: NotificationTexts, time_zone: tzinfo
 
 
 def _headline(message: Message) -> str:
-    """Return a question, or the first text of an embed. Most webhooks send little else."""
+    """Return a poll's question or an embed's first text. Most webhooks send little else."""
     if message.poll is not None:
         return message.poll.question
     if message.embeds is None or message.flags & MessageFlag.SUPPRESS_EMBEDS:

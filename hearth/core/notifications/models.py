@@ -1,4 +1,4 @@
-"""A person's notification preferences, and the reasons for sent and unsent notifications."""
+"""A user's notification preferences, and the reasons for sent and unsent notifications."""
 
 from collections.abc import Iterable
 from functools import lru_cache
@@ -19,19 +19,19 @@ PREFERENCES_SETTING_KIND = 16
 
 MAX_KEYWORDS = 50
 MAX_ALLOWED_USERS = 100
-"""Maximum people who may notify during quiet hours."""
+"""Maximum number of users who may notify during quiet hours."""
 
 MAX_QUIET_PERIODS = 21
-"""Maximum periods of quiet hours: three for each day of the week."""
+"""Maximum number of periods of quiet hours: three for each day of the week."""
 
 MAX_DELAY_S = 3600
 """Maximum delay of a notification in seconds."""
 
 MAX_DECISIONS = 50
-"""Decisions that are kept for each person."""
+"""Decisions that are kept for each user."""
 
 WAIT_EXPIRY_MS = 2 * 3_600_000
-"""Time after which a wait has lapsed. Failed notifications are tried for about an hour."""
+"""When a pending decision expires. Failed notifications are retried for about an hour."""
 
 TimeOfDay = Annotated[str, Meta(pattern=r"^([01][0-9]|2[0-3]):[0-5][0-9]\Z")]
 Weekday = Annotated[int, Meta(ge=0, le=6)]
@@ -51,7 +51,7 @@ class QuietHours(Struct, frozen=True, kw_only=True):
 
 
 class NotificationPreferences(Struct, frozen=True, kw_only=True):
-    """A person's notification preferences. New fields need a default, for stored ones."""
+    """A user's notification preferences. New fields need a default, for stored ones."""
 
     keywords: tuple[str, ...] = ()
     delay_s: int = 60
@@ -63,13 +63,12 @@ class NotificationPreferences(Struct, frozen=True, kw_only=True):
 
 
 DEFAULT_PREFERENCES = NotificationPreferences()
-"""The preferences of a person who has changed nothing."""
 
 _decode_preferences = msgspec.json.Decoder(NotificationPreferences).decode
 
 
 def parse_preferences(data: bytes | None) -> NotificationPreferences:
-    """Return stored preferences, or the standard ones."""
+    """Parse stored preferences, or return the defaults."""
     return DEFAULT_PREFERENCES if data is None else _decode_preferences(data)
 
 
@@ -81,10 +80,10 @@ def preferences_row(user_id: int, preferences: NotificationPreferences) -> UserS
 
 
 class Decision(Struct, frozen=True, gc=False, array_like=True, kw_only=True):
-    """Why a person was notified of a message, or was not. It has no text.
+    """Why a user was or was not notified of a message. It contains no message text.
 
-    Many people share one object. `until_ms` is the end of a delay, a mute or quiet hours. `way` is
-    the way that the notification took. `detail` explains a failure in a sentence.
+    Instances are shared between users. `until_ms` is the end of a delay, mute or quiet hours. `way`
+    is the transport name. `detail` is a human-readable failure message.
     """
 
     message_id: int
@@ -100,16 +99,16 @@ class Decision(Struct, frozen=True, gc=False, array_like=True, kw_only=True):
 
 @wire_name("Decisions")
 class StoredDecisions(Struct, frozen=True, gc=False, kw_only=True):
-    """A person's last decisions as they are stored: `data` is their MessagePack, oldest first."""
+    """A user's recent decisions, encoded in `data` as MessagePack, oldest first."""
 
     user_id: int
     data: bytes
 
 
 class RecipientSettings(Struct, frozen=True, gc=False, kw_only=True):
-    """The wishes of one person. `settings` are by guild ID, with 0 for private channels.
+    """All settings that affect a user's notifications. `settings` is by guild ID, or 0 for DMs.
 
-    `do_not_disturb` is the status that the person's clients set at their start.
+    `do_not_disturb` is the saved status that the user's clients set at startup.
     """
 
     settings: dict[int, NotificationSettings] = {}
@@ -131,14 +130,14 @@ PERSISTENT_RULES = frozenset(
         "thread_not_joined",
     }
 )
-"""Rules that hold for message after message. Only the last decision of each channel is kept."""
+"""Rules that apply to every message. Only the latest such decision per channel is kept."""
 
 
 def merge_decisions(old: Iterable[Decision], new: Iterable[Decision]) -> list[Decision]:
-    """Return a person's last decisions, oldest first.
+    """Merge a user's decisions, and return the most recent ones, oldest first.
 
-    A message has one decision, the latest. Notifications that still wait are never dropped. A
-    message waits no longer once a later one of its channel is sent, has failed or was read.
+    Each message keeps only its latest decision. Pending notifications are never dropped, but stop
+    being pending once a later message in the channel is sent, fails or is read.
     """
     last: dict[int, Decision] = {}
     for decision in (*old, *new):
@@ -166,11 +165,11 @@ def merge_decisions(old: Iterable[Decision], new: Iterable[Decision]) -> list[De
     return kept
 
 
-# Replies
+# Responses
 
 
 class PreferencesObject(Struct, gc=False, kw_only=True):
-    """A person's notification preferences."""
+    """A user's notification preferences."""
 
     keywords: list[str]
     delay_s: int
@@ -182,7 +181,7 @@ class PreferencesObject(Struct, gc=False, kw_only=True):
 
 
 def preferences_object(preferences: NotificationPreferences) -> PreferencesObject:
-    """Return preferences as their owner sees them."""
+    """Serialize preferences for their owner."""
     return PreferencesObject(
         keywords=list(preferences.keywords),
         delay_s=preferences.delay_s,
@@ -195,10 +194,9 @@ def preferences_object(preferences: NotificationPreferences) -> PreferencesObjec
 
 
 class DecisionObject(Struct, gc=False, kw_only=True):
-    """A decision about one message. `rule` is a stable name; `until` is the end of its effect.
+    """A notification decision. `rule` is a stable identifier, and `until` is when it expires.
 
-    `detail` is a sentence about a failure. `detail_name` is its short name, from which clients can
-    make a text in another language.
+    `detail` is a failure message, and `detail_name` is its key, which clients can translate.
     """
 
     message_id: str
@@ -214,7 +212,7 @@ class DecisionObject(Struct, gc=False, kw_only=True):
 
 
 def decision_object(decision: Decision) -> DecisionObject:
-    """Return a decision as its person sees it."""
+    """Serialize a decision."""
     until = decision.until_ms
     return DecisionObject(
         message_id=str(decision.message_id),
@@ -236,7 +234,7 @@ Keyword = Annotated[str, Meta(min_length=1, max_length=64)]
 
 
 class PreferencesPatch(Form, kw_only=True):
-    """Body of update_notification_preferences. Fields that are left out do not change."""
+    """Body of update_notification_preferences. Fields that are omitted do not change."""
 
     keywords: Annotated[list[Keyword], Meta(max_length=MAX_KEYWORDS)] | UnsetType = UNSET
     delay_s: Annotated[int, Meta(ge=0, le=MAX_DELAY_S)] | UnsetType = UNSET

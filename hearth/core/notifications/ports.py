@@ -1,4 +1,4 @@
-"""Reads for decisions about notifications: a part of the `MetadataStore` port."""
+"""The `MetadataStore` queries for notification settings, decisions and devices."""
 
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Protocol
@@ -8,28 +8,28 @@ from hearth.core.notifications.push.models import DeviceUse, StoredDevice
 
 
 class NotificationStore(Protocol):
-    """Preferences and decisions, for many people at once."""
+    """Preferences and decisions, for many users at once."""
 
     async def get_device_user_ids(self) -> set[int]:
-        """Return the IDs of all people who have registered a device."""
+        """Return the IDs of all users who have registered a device."""
         ...
 
     async def get_recipient_settings(self, user_ids: Iterable[int]) -> dict[int, RecipientSettings]:
-        """Return the wishes of people by user ID. People who changed nothing are left out."""
+        """Return settings by user ID. Users with default settings are omitted."""
         ...
 
     async def get_read_positions(
         self, user_ids: Iterable[int], channel_id: int, message_id: int
     ) -> dict[int, int]:
-        """Return who of these has read a channel up to a message or further, and how far."""
+        """Return the read positions of the users who have read at least up to `message_id`."""
         ...
 
     async def list_decisions(self, user_id: int) -> list[Decision]:
-        """Return a person's last decisions as they were last saved, oldest first."""
+        """Return a user's last decisions as they were last saved, oldest first."""
         ...
 
     async def scan_decisions(self, after: int, limit: int) -> list[tuple[int, list[Decision]]]:
-        """Return the decisions of up to `limit` people with IDs above `after`, by user ID."""
+        """Return the decisions of up to `limit` users with IDs above `after`, by user ID."""
         ...
 
     async def add_decisions(self, fresh: Mapping[int, Sequence[Decision]]) -> None:
@@ -38,16 +38,16 @@ class NotificationStore(Protocol):
 
 
 class DeviceStore(Protocol):
-    """The devices that people registered."""
+    """The devices that users registered."""
 
     async def list_devices(self, user_id: int) -> list[StoredDevice]:
-        """Return a person's devices, the oldest first."""
+        """Return a user's devices, oldest first."""
         ...
 
     async def list_devices_by_address(self, mark: bytes) -> list[StoredDevice]:
-        """Return the devices of all people with this address."""
+        """Return the devices of all users with this address."""
         ...
 
     async def get_device_uses(self, user_id: int) -> dict[int, DeviceUse]:
-        """Return the last results of sending to a person's devices, by the ID of the device."""
+        """Return the latest delivery results for a user's devices, by device ID."""
         ...

@@ -29,15 +29,15 @@ from hearth.core.text.words import PHRASE_BREAK, index_terms, tokenize
 from hearth.core.users.settings import INHERIT, ChannelOverride, NotificationSettings
 
 ACTIVE_WINDOW_MS: Final = 5 * 60_000
-"""Time after which a person who does nothing no longer counts as present."""
+"""Idle time after which a user no longer counts as active."""
 
 ALL_MESSAGES, ONLY_MENTIONS, NOTHING = 0, 1, 2
-"""The levels of a channel or guild."""
+"""Notification levels for a channel or guild."""
 
 When = Literal["now", "later", "digest", "never"]
 
 URGENT_RULES: Final = frozenset({"call", "dm", "mention", "reply", "role_mention", "keyword"})
-"""Reasons that need no delay if the person is away."""
+"""Rules that skip the delay when the user is away."""
 
 
 class NotificationVerdict(NamedTuple):
@@ -49,10 +49,10 @@ class NotificationVerdict(NamedTuple):
 
 
 class NotifiablePost(Struct, frozen=True, gc=False, kw_only=True):
-    """A message as far as notifications depend on it. All its readers share this object.
+    """The parts of a message that affect notifications, shared by all recipients.
 
-    `guild_id` is 0 in private channels. `channel_ancestry` are the channel and, if it has one, its
-    parent and the parent's category. `text` comes from `keyword_text`.
+    `guild_id` is 0 in DMs. `channel_ancestry` lists the channel, its parent and the parent's
+    category, where present. `text` comes from `keyword_text`.
     """
 
     id: int
@@ -73,20 +73,20 @@ class NotifiablePost(Struct, frozen=True, gc=False, kw_only=True):
 
     @property
     def has_mentions(self) -> bool:
-        """Whether the message mentions anybody."""
+        """Whether the message mentions anyone."""
         return bool(self.users or self.roles or self.everyone)
 
     @property
     def opens_thread(self) -> bool:
-        """Whether this is the first message of a forum's post, which is news for the forum."""
+        """Whether this message starts a forum post, and so notifies the forum's readers."""
         return self.id == self.channel_id
 
 
 class NotificationRecipient(Struct, kw_only=True):
-    """A person at one moment, in the place of one message.
+    """A user's current state with respect to one message's channel.
 
-    `settings` are those of the guild or of private channels. `active_ms` is the last time at which
-    the person did something, 0 without an open client. An idle client does not count as open.
+    `settings` are for the guild or for DMs. `active_ms` is the user's last activity, or 0 if they
+    have no client or only idle ones.
     """
 
     user_id: int
@@ -98,15 +98,15 @@ class NotificationRecipient(Struct, kw_only=True):
     do_not_disturb: bool = False
     active_ms: int = 0
     read_id: int = 0
-    """The last message that the person has read in the channel."""
+    """The last message that the user has read in the channel."""
     follows: bool = True
-    """False in a thread that the person has not joined."""
+    """False in a thread that the user has not joined."""
 
 
 def decide(
     post: NotifiablePost, recipient: NotificationRecipient, now_ms: int
 ) -> NotificationVerdict:
-    """Decide when to notify a person of a message, and say why."""
+    """Decide when to notify a user of a message, and say why."""
     if not recipient.may_read:
         return _NO_ACCESS
     if post.author_id in recipient.blocked:
@@ -137,7 +137,7 @@ def decide(
 def _apply_settings(
     post: NotifiablePost, recipient: NotificationRecipient, now_ms: int
 ) -> NotificationVerdict:
-    """Return whether the person wants to know of a message at all: now or never."""
+    """Apply mutes and notification levels. The verdict is either now or never."""
     settings, level = recipient.settings, INHERIT
     if settings is not None:
         overrides = settings.overrides
@@ -201,7 +201,7 @@ def _find_override(overrides: Iterable[ChannelOverride], channel_id: int) -> Cha
 
 
 def keyword_text(message: Message) -> str:
-    """Return the words of a message in which keywords are looked for."""
+    """Return the normalized message text for keyword matching."""
     if message.flags & MessageFlag.SUPPRESS_EMBEDS:
         message = replace(message, embeds=None)
     return PHRASE_BREAK.join(
@@ -212,7 +212,7 @@ def keyword_text(message: Message) -> str:
 def fold_words(text: str) -> str:
     """Return the words of a text between spaces, so that `in` finds whole words only.
 
-    Markup, letter case and accents do not count. URLs, mentions and custom emojis are left out.
+    Markup, letter case and accents do not count. URLs, mentions and custom emojis are omitted.
     """
     return f" {' '.join(index_terms(_strip_markup(text)))} "
 
@@ -223,7 +223,7 @@ def _strip_markup(text: str) -> str:
     )
 
 
-@lru_cache(4096)  # Keywords are few. Texts of messages must not stay in memory.
+@lru_cache(4096)  # Cache only keywords. Message text must not stay in memory.
 def _fold_keyword(keyword: str) -> str:
     return f" {' '.join(tokenize(_strip_markup(keyword)))} "
 
@@ -236,7 +236,7 @@ def _has_keyword(text: str, keyword: str) -> bool:
 
 @lru_cache(4096)
 def quiet_until(hours: tuple[QuietHours, ...], time_zone: str, minute: int) -> int | None:
-    """Return when the present quiet hours end in epoch milliseconds; None outside of them.
+    """Return when the current quiet hours end in epoch milliseconds; None outside of them.
 
     `minute` is the time in minutes since 1970. Periods that touch or overlap count as one.
     """

@@ -1,4 +1,4 @@
-"""Events of integrations: applications that are added to a guild, or removed."""
+"""Integration events, for applications that are added to or removed from a guild."""
 
 from typing import Any
 
@@ -24,7 +24,7 @@ class IntegrationCreate(Event):
 @event("INTEGRATION_UPDATE", intent=Intent.GUILD_INTEGRATIONS, needs=P.MANAGE_GUILD)
 @wire_name("IntegrationUpdate")
 class IntegrationUpdate(IntegrationCreate):
-    """An application was added again, with other scopes or by another person."""
+    """An application was added again, with other scopes or by another user."""
 
 
 @event("INTEGRATION_DELETE", intent=Intent.GUILD_INTEGRATIONS, needs=P.MANAGE_GUILD)

@@ -14,9 +14,9 @@ COMMANDS_SCOPE = "applications.commands"
 
 @wire_name("Integration")
 class Integration(Struct, frozen=True, gc=False, kw_only=True):
-    """An application in a guild. `user_id` is the person who added it, member or not.
+    """An application in a guild. `user_id` is the user who added it, member or not.
 
-    Without the scope `bot`, the guild has only its commands. Bots that the operator has added have
+    Without the `bot` scope, the guild has only its commands. Bots that the operator has added have
     no stored integration. In the API, an integration has the ID of its application.
     """
 
@@ -28,7 +28,7 @@ class Integration(Struct, frozen=True, gc=False, kw_only=True):
 
 
 class InstallRequest(Struct, kw_only=True):
-    """An application that a person adds. Without `permissions`, the bot's role stays as it is."""
+    """An application that a user adds. Without `permissions`, the bot's role stays as it is."""
 
     application_id: Snowflake
     scopes: Annotated[list[str], Meta(max_length=2)]
@@ -73,7 +73,7 @@ class IntegrationObject(Struct, gc=False, kw_only=True):
 def integration_object(
     application: Application, bot: User, added_by: User | None, *, is_member: bool
 ) -> IntegrationObject:
-    """Return an integration for a reply or an event."""
+    """Serialize an integration."""
     return IntegrationObject(
         id=str(application.id),
         name=application.name,
@@ -91,10 +91,10 @@ def integration_object(
 
 
 class GuildBotObject(Struct, gc=False, kw_only=True):
-    """An integration with the rights of its bot in the guild.
+    """An integration with its bot's permissions in the guild.
 
-    `permissions` are in force. `withheld` are those that the bot's roles give, but that the person
-    who added it lacks. `stranded` tells that the bot has no rights because this person has left.
+    `permissions` are the effective ones. `withheld` are granted by the bot's roles, but not held by
+    the user who added it. `stranded` means that the bot has no permissions because that user left.
     """
 
     integration: IntegrationObject
@@ -107,7 +107,7 @@ class GuildBotObject(Struct, gc=False, kw_only=True):
 
 
 class GuildBotsObject(Struct, gc=False, kw_only=True):
-    """All integrations of a guild, and whether bots are capped at the people who added them."""
+    """A guild's integrations, and whether bots are capped at their sponsors' permissions."""
 
     capped: bool
     bots: list[GuildBotObject]

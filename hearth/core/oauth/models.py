@@ -1,4 +1,4 @@
-"""OAuth2 and OpenID Connect: what is stored, requests and replies (RFC 6749, 7009 and 7636)."""
+"""OAuth2 and OpenID Connect models (RFC 6749, 7009 and 7636)."""
 
 from typing import Annotated, Any, Literal
 
@@ -36,7 +36,7 @@ INSTALL_SCOPES = frozenset({BOT_SCOPE, COMMANDS_SCOPE})
 
 
 def parse_scopes(text: str) -> tuple[str, ...]:
-    """Return the scopes of a parameter, each once. Some links have a literal plus or a comma."""
+    """Parse and deduplicate a scope parameter. Some links use a literal plus or a comma."""
     return tuple(dict.fromkeys(text.replace("+", " ").replace(",", " ").split()))
 
 
@@ -45,7 +45,7 @@ def parse_scopes(text: str) -> tuple[str, ...]:
 
 @wire_name("Authorization")
 class Authorization(Struct, frozen=True, gc=False, kw_only=True):
-    """All scopes that a person has granted an application. Its codes and tokens end with it."""
+    """All scopes that a user has granted an application. Its codes and tokens end with it."""
 
     user_id: int
     application_id: int
@@ -55,10 +55,11 @@ class Authorization(Struct, frozen=True, gc=False, kw_only=True):
 
 @wire_name("AuthorizationCode")
 class AuthorizationCode(Struct, frozen=True, gc=False, kw_only=True):
-    """A code that an application exchanges for tokens. Only its SHA-256 is stored.
+    """An authorization code. Only its SHA-256 hash is stored.
 
-    `redirect_named` tells whether the request named `redirect_uri`. `challenge` is that of PKCE.
-    With `installs`, the application joins the guild at the exchange. `channel_id` gets a webhook.
+    `redirect_named` is whether the request included `redirect_uri`. `challenge` is the PKCE
+    challenge. With `installs`, the application joins the guild when the code is exchanged.
+    `channel_id` gets a webhook.
     """
 
     hash: bytes
@@ -79,9 +80,9 @@ class AuthorizationCode(Struct, frozen=True, gc=False, kw_only=True):
 
 @wire_name("AccessToken")
 class AccessToken(Struct, frozen=True, gc=False, kw_only=True):
-    """A Bearer token with its refresh token and the code that both descend from, each as SHA-256.
+    """SHA-256 hashes of an access token, its refresh token and the originating code.
 
-    Tokens of client credentials have neither.
+    Client credentials tokens have neither of the latter.
     """
 
     hash: bytes
@@ -95,19 +96,19 @@ class AccessToken(Struct, frozen=True, gc=False, kw_only=True):
 
 @wire_name("SigningKey")
 class SigningKey(Struct, frozen=True, gc=False, kw_only=True):
-    """An RSA key that signs ID tokens: PKCS 8, sealed with the server's key."""
+    """An RSA key that signs ID tokens: PKCS 8, encrypted with the server's key."""
 
     id: int
     private_key: bytes
 
 
-# The page that asks a person
+# The consent page
 
 Text = Annotated[str, Meta(max_length=2048)]
 
 
 class AuthorizeQuery(Struct, kw_only=True):
-    """The parameters of a link to the page. Empty ones count as missing."""
+    """Authorization request parameters. Empty values count as missing."""
 
     client_id: Snowflake
     scope: Text = ""
@@ -121,7 +122,7 @@ class AuthorizeQuery(Struct, kw_only=True):
 
 
 class AuthorizeBody(Struct, kw_only=True):
-    """The answer of a person. Without `permissions`, the bot gets those of the link."""
+    """The user's consent. `permissions` defaults to those in the authorization URL."""
 
     authorize: bool
     guild_id: Snowflake | None = None
@@ -130,7 +131,7 @@ class AuthorizeBody(Struct, kw_only=True):
 
 
 class PublicApplicationObject(Struct, gc=False, kw_only=True):
-    """An application as people see it who do not own it."""
+    """An application's public fields."""
 
     id: str
     name: str
@@ -146,7 +147,7 @@ class PublicApplicationObject(Struct, gc=False, kw_only=True):
 
 
 def public_application_object(application: Application, bot: User) -> PublicApplicationObject:
-    """Return an application for anybody."""
+    """Serialize an application's public fields."""
     return PublicApplicationObject(
         id=str(application.id),
         name=application.name,
@@ -162,14 +163,14 @@ def public_application_object(application: Application, bot: User) -> PublicAppl
 
 
 class ChannelChoice(Struct, gc=False):
-    """A channel in which the person can create a webhook."""
+    """A channel in which the user can create a webhook."""
 
     id: str
     name: str
 
 
 class GuildChoice(Struct, gc=False, kw_only=True):
-    """A guild that the person can choose, with their `permissions` and those of @everyone."""
+    """A guild that the user can choose, with their `permissions` and those of @everyone."""
 
     id: str
     name: str
@@ -182,7 +183,7 @@ class GuildChoice(Struct, gc=False, kw_only=True):
 
 
 class AuthorizeObject(Struct, gc=False, kw_only=True):
-    """Everything that the page shows. `authorized`: the person has granted these scopes before."""
+    """The consent page's data. `authorized` means that these scopes were granted before."""
 
     application: PublicApplicationObject
     bot: UserObject
@@ -197,7 +198,7 @@ class AuthorizeObject(Struct, gc=False, kw_only=True):
 
 @wire_name("oauth.LocationObject")
 class OAuthRedirectObject(Struct, gc=False):
-    """The address that the browser opens next."""
+    """The URL to redirect the browser to."""
 
     location: str
 
@@ -206,14 +207,14 @@ class OAuthRedirectObject(Struct, gc=False):
 
 
 class ClientForm(Struct, kw_only=True):
-    """The credentials of an application, unless they are in the header `Authorization`."""
+    """The credentials of an application, unless they are in the `Authorization` header."""
 
     client_id: str = ""
     client_secret: str = ""
 
 
 class TokenForm(ClientForm, kw_only=True):
-    """Body of create_oauth2_token. Missing fields get errors in the form of OAuth2."""
+    """Body of create_oauth2_token. Missing fields produce OAuth2-style errors."""
 
     grant_type: str = ""
     code: str = ""
@@ -244,7 +245,7 @@ class OAuthTokenObject(Struct, gc=False, kw_only=True):
 
 
 class BearerObject(Struct, gc=False, kw_only=True):
-    """The grant behind a Bearer token. `user` needs the scope `identify`."""
+    """The grant behind a Bearer token. `user` needs the `identify` scope."""
 
     application: PublicApplicationObject
     scopes: tuple[str, ...]
@@ -253,7 +254,7 @@ class BearerObject(Struct, gc=False, kw_only=True):
 
 
 class AuthorizationObject(Struct, gc=False, kw_only=True):
-    """An application that a person has authorized. `id` is that of the application."""
+    """An application that a user has authorized. `id` is that of the application."""
 
     id: str
     application: PublicApplicationObject
@@ -265,7 +266,7 @@ class AuthorizationObject(Struct, gc=False, kw_only=True):
 
 
 class UserInfoObject(Struct, gc=False, kw_only=True):
-    """The claims about a person that a token's scopes allow."""
+    """The claims about a user that a token's scopes allow."""
 
     sub: str
     preferred_username: str | UnsetType = UNSET

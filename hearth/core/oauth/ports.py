@@ -1,4 +1,4 @@
-"""Reads of the directory for OAuth2 and integrations."""
+"""The `MetadataStore` queries for OAuth2 and integrations."""
 
 from typing import Protocol
 
@@ -8,28 +8,28 @@ from hearth.core.users.models import Application
 
 
 class OAuthStore(Protocol):
-    """Reads of authorizations, their codes and tokens, and integrations."""
+    """Queries for authorizations, their codes and tokens, and integrations."""
 
     async def get_authorization(self, user_id: int, application_id: int) -> Authorization | None:
-        """Return what a person has granted an application."""
+        """Return what a user has granted an application."""
         ...
 
     async def list_authorizations(self, user_id: int) -> list[Authorization]:
-        """Return all authorizations of a person, by application ID."""
+        """Return all authorizations of a user, by application ID."""
         ...
 
     async def get_authorization_code(self, hash: bytes) -> AuthorizationCode | None:
-        """Return the code with this SHA-256, also if it is used or has expired."""
+        """Return the code with this SHA-256, even if it is used or has expired."""
         ...
 
     async def list_authorization_codes(
         self, user_id: int, application_id: int
     ) -> list[AuthorizationCode]:
-        """Return the codes of an authorization, by expiry."""
+        """Return an authorization's codes, by expiry."""
         ...
 
     async def get_access_token(self, hash: bytes) -> AccessToken | None:
-        """Return the access token with this SHA-256, also if it has expired."""
+        """Return the access token with this SHA-256, even if it has expired."""
         ...
 
     async def get_token_by_refresh_hash(self, refresh_hash: bytes) -> AccessToken | None:
@@ -37,7 +37,7 @@ class OAuthStore(Protocol):
         ...
 
     async def list_access_tokens(self, user_id: int, application_id: int) -> list[AccessToken]:
-        """Return the tokens of an authorization, by expiry."""
+        """Return an authorization's tokens, by expiry."""
         ...
 
     async def list_signing_keys(self) -> list[SigningKey]:

@@ -1,4 +1,4 @@
-"""The event of webhooks (Discord topic, "Gateway events")."""
+"""Webhook events (Discord topic "Gateway events")."""
 
 from typing import Any
 

@@ -1,6 +1,6 @@
-"""Reads the deliveries of GitHub's webhooks, and says in one embed what has happened.
+"""Converts GitHub webhook payloads to embeds.
 
-Strangers write most of these texts, so all of them go into the embed, which mentions nobody.
+Most of the text is untrusted, so all of it goes in the embed, where it cannot mention anyone.
 """
 
 import re
@@ -13,16 +13,16 @@ from hearth.core.webhooks.models import WebhookExecute
 from hearth.core.webhooks.truncation import shorten, truncate_embeds, valid_url
 
 MAX_BODY_LENGTH = 500
-"""Maximum characters that are shown of a description or comment."""
+"""Maximum displayed length of a description or comment."""
 
 MAX_INPUT_LENGTH = 65_536
-"""Maximum characters that are read of such a text. GitHub has the same limit."""
+"""Maximum input length of a description or comment. GitHub has the same limit."""
 
 MAX_SUBJECT_LENGTH = 72
-"""Maximum characters that are shown of the first line of a commit."""
+"""Maximum displayed length of a commit subject."""
 
 MAX_COMMITS = 5
-"""Maximum commits that are listed of a push."""
+"""Maximum number of commits listed per push."""
 
 GREEN, RED, VIOLET, BLUE, GRAY = 0x2DA44E, 0xCF222E, 0x8250DF, 0x0969DA, 0x6E7781
 
@@ -65,7 +65,7 @@ class GithubComment(Struct, kw_only=True):
 
 
 class GithubCommit(Struct, kw_only=True):
-    """A commit of a push."""
+    """A push's commit."""
 
     id: str = ""
     message: str = ""
@@ -101,7 +101,7 @@ class GithubCheckRun(Struct, kw_only=True):
 
 
 class GithubDelivery(Struct, kw_only=True):
-    """Body of execute_github_compatible_webhook. The header X-GitHub-Event names its event."""
+    """Body of execute_github_compatible_webhook. The X-GitHub-Event header names its event."""
 
     action: str | None = None
     sender: GithubUser | None = None
@@ -139,7 +139,7 @@ def from_github(event: str, payload: GithubDelivery) -> WebhookExecute | None:
 
 
 def _excerpt(text: str | None) -> str:
-    """Return the beginning of a text, without the hidden notes of templates."""
+    """Return the start of a text, without the HTML comments left by templates."""
     return shorten(
         re.sub(r"(?s)<!--.*?(?:-->|$)", "", (text or "")[:MAX_INPUT_LENGTH]).replace("\r\n", "\n"),
         MAX_BODY_LENGTH,
@@ -147,13 +147,12 @@ def _excerpt(text: str | None) -> str:
 
 
 def _escape_markdown(text: str) -> str:
-    """Return a text that Markdown shows as it is."""
     return re.sub(r"[\\*_~`|\[\]<]", r"\\\g<0>", text)
 
 
 def _push_embed(payload: GithubDelivery) -> Embed | None:
     commits, ref = payload.commits or [], payload.ref or ""
-    # The events create and delete tell of tags, and of branches without new commits.
+    # The create and delete events cover tags, and branches without new commits.
     if ref.startswith("refs/tags/") or not (commits or (payload.forced and payload.head_commit)):
         return None
     branch = ref.removeprefix("refs/heads/")
@@ -193,7 +192,7 @@ _ACTIONS = {
     "ready_for_review": ("ready for review", GREEN),
     "closed": ("closed", RED),
 }
-"""The actions of issues, pull requests and discussions that are shown, with word and color."""
+"""The label and color for each supported issue, pull request and discussion action."""
 
 
 def _format_topic(topic: GithubTopic) -> str:
@@ -281,7 +280,7 @@ _CONCLUSIONS = {
     "action_required": ("waiting for approval", RED),
     "cancelled": ("cancelled", GRAY),
 }
-"""The conclusions of checks that are shown. Skipped and neutral checks tell nothing."""
+"""The label and color for each check conclusion. Skipped and neutral checks are ignored."""
 
 
 def _check_embed(
@@ -348,4 +347,4 @@ EMBED_BUILDERS: dict[str, Callable[[GithubDelivery], Embed | None]] = {
     "release": _release_embed,
     "watch": lambda payload: Embed(title="New star", color=GRAY),
 }
-"""The embed for each event that is shown."""
+"""The embed builder for each supported event."""

@@ -1,4 +1,4 @@
-"""Webhooks as they are stored, asked for and shown (Discord reference, "Webhook resource")."""
+"""Webhook models (Discord reference, "Webhook resource")."""
 
 from collections.abc import Iterable
 from typing import Annotated, Literal
@@ -13,19 +13,17 @@ from hearth.core.users.models import UserObject
 from hearth.core.wire_names import wire_name
 
 MAX_WEBHOOKS_PER_CHANNEL, MAX_WEBHOOKS_PER_GUILD = 15, 1000
-"""Maximum webhooks."""
 
 MAX_NAME_LENGTH = 80
-"""Maximum characters in the name of a webhook."""
 
 
 @wire_name("Webhook")
 class Webhook(Struct, frozen=True, gc=False, kw_only=True):
-    """A secret address that posts into a channel. `user_id` created it.
+    """A secret URL that posts to a channel, created by `user_id`.
 
-    `token_hash` is the SHA-256 of the token, which checks callers. `sealed_token` is the token
-    encrypted with the server's key, because the API must return it. A webhook with a source has no
-    token: it posts what that announcement channel publishes.
+    `token_hash` is the token's SHA-256, used for authentication. `sealed_token` is the token
+    encrypted with the server key, because the API must return it. A follower webhook has a source
+    instead of a token, and posts what that announcement channel publishes.
     """
 
     id: int
@@ -146,31 +144,37 @@ class WebhookCleanup(Struct, kw_only=True):
 
 
 class ThreadQuery(Struct, frozen=True, kw_only=True):
-    """Query of the operations with a token. discord.py sends an empty `thread_id`."""
+    """Query parameters for the operations with a token. discord.py sends an empty `thread_id`."""
 
     thread_id: Snowflake | Literal[""] | None = None
 
 
 class WaitQuery(ThreadQuery, frozen=True, kw_only=True):
-    """Query of the operations that post. Without `wait`, execute_webhook returns no message."""
+    """Query parameters for the operations that post.
+
+    Without `wait`, execute_webhook returns no message.
+    """
 
     wait: bool | None = None
 
 
 class EditQuery(ThreadQuery, frozen=True, kw_only=True):
-    """Query of update_webhook_message."""
+    """Query parameters for update_webhook_message."""
 
     with_components: bool | None = None
 
 
 class ExecuteQuery(WaitQuery, frozen=True, kw_only=True):
-    """Query of execute_webhook."""
+    """Query parameters for execute_webhook."""
 
     with_components: bool | None = None
 
 
 class WebhookEdit(FieldsWithPoll, kw_only=True):
-    """Body of update_webhook_message. Webhooks send no stickers. Deferred answers take a poll."""
+    """Body of update_webhook_message.
+
+    Stickers are not allowed. Deferred responses accept a poll.
+    """
 
     def as_edit(self) -> FieldsWithPoll:
         """Return the same change without stickers."""

@@ -1,4 +1,4 @@
-"""The directory's reads of webhooks. Snapshots hold the webhooks themselves."""
+"""The `MetadataStore` queries for webhooks. Snapshots hold the webhooks themselves."""
 
 from collections.abc import Sequence
 from typing import Protocol
@@ -8,7 +8,7 @@ from hearth.core.webhooks.models import Webhook
 
 
 class WebhookStore(Protocol):
-    """Reads of webhooks."""
+    """Queries for webhooks."""
 
     async def get_webhook_guild_id(self, webhook_id: int) -> int | None:
         """Return the ID of a webhook's guild, or None for an unknown webhook."""
@@ -19,7 +19,7 @@ class WebhookStore(Protocol):
         ...
 
     async def get_webhook_uses(self, guild_id: int) -> dict[int, int]:
-        """Return the time of the last use of each webhook of a guild that was used."""
+        """Return the last use time for each of a guild's webhooks that has been used."""
         ...
 
     async def list_followers(self, channel_id: int) -> list[Webhook]:

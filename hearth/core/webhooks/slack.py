@@ -1,6 +1,6 @@
-"""Reads the form of Slack's incoming webhooks: text, attachments and blocks.
+"""Converts Slack incoming webhook payloads: text, attachments and blocks.
 
-`channel`, `icon_emoji`, `mrkdwn` and `mrkdwn_in` are ignored, and so are inputs in blocks.
+`channel`, `icon_emoji`, `mrkdwn`, `mrkdwn_in` and input blocks are ignored.
 """
 
 import re
@@ -28,10 +28,9 @@ from hearth.core.webhooks.slack_text import (
 from hearth.core.webhooks.truncation import MAX_FIELDS, shorten, truncate_embeds, valid_url
 
 MAX_CONTENT_LENGTH = 2000
-"""Maximum characters of a message."""
 
 MAX_BLOCKS = 50
-"""Maximum blocks that are read of a list, as on Slack."""
+"""Maximum number of blocks read from a list, as on Slack."""
 
 T = TypeVar("T")
 
@@ -42,11 +41,11 @@ _SUPPORTED_BLOCKS = frozenset(
 )
 
 _BLANK = "\u200b"
-"""Stands for the name or the value of a field that has only the other."""
+"""Placeholder for an empty field name or value."""
 
 
 class SlackCell(Struct, kw_only=True):
-    """A cell of a table, with plain or rich text."""
+    """A table's cell, with plain or rich text."""
 
     text: str | int | float | None = None
     elements: list[SlackPart] | None = None
@@ -69,7 +68,7 @@ class SlackBlock(Struct, kw_only=True):
 
 
 class SlackField(Struct, kw_only=True):
-    """A field of an attachment. Discord's description calls its parts `name` and `inline`."""
+    """An attachment's field. Discord's description calls its parts `name` and `inline`."""
 
     title: str | None = None
     name: str | None = None
@@ -79,7 +78,7 @@ class SlackField(Struct, kw_only=True):
 
 
 class SlackAction(Struct, kw_only=True):
-    """A button of an attachment."""
+    """An attachment's button."""
 
     text: str | SlackText | None = None
     url: str | None = None
@@ -108,7 +107,7 @@ class SlackAttachment(Struct, kw_only=True):
 
 
 class SlackMessage(Struct, kw_only=True):
-    """Body of execute_slack_compatible_webhook. With `blocks`, `text` is only their stand-in."""
+    """Body of execute_slack_compatible_webhook. With `blocks`, `text` is only a fallback."""
 
     text: str | None = None
     username: str | None = None
@@ -118,12 +117,12 @@ class SlackMessage(Struct, kw_only=True):
 
 
 def from_slack(payload: SlackMessage) -> WebhookExecute:
-    """Return the message that a sender for Slack means."""
+    """Convert a Slack payload to a webhook message."""
     attachments = (payload.attachments or [])[:MAX_BLOCKS]
     converter = SlackBlockConverter()
     texts = [converter.convert_blocks(payload.blocks) or converter.convert_mrkdwn(payload.text)]
     texts += [converter.convert_mrkdwn(attachment.pretext) for attachment in attachments]
-    # Only Slack's own marks ask for everybody, and only outside of attachments.
+    # Only Slack's own broadcast syntax mentions everyone, and only outside attachments.
     mentions = AllowedMentions(
         parse=["users", "everyone"] if converter.mentions_everyone else ["users"]
     )
@@ -234,7 +233,7 @@ class SlackBlockConverter(SlackConverter):
             yield link(self._take_text(block.alt_text), block.image_url)
 
     def convert_label(self, text: str | None) -> str:
-        """Return a text for a place without Markdown, such as a title."""
+        """Convert text for a field without Markdown, such as a title."""
         text = (text or "")[: min(MAX_INPUT_LENGTH, self._label_budget)]
         self._label_budget -= len(text)
         return replace_shortcodes(strip_links(text))
@@ -256,7 +255,7 @@ class SlackBlockConverter(SlackConverter):
         return " | ".join(texts).replace("\n", " ")
 
     def _convert_element(self, element: SlackElement) -> str:
-        """Return a text, or a button that is a link. Nothing would answer other buttons."""
+        """Convert a text element or link button. Other buttons would have no handler."""
         if linked := self.convert_link(element.text, element.url):
             return linked
         text = element.text

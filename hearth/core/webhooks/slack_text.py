@@ -22,13 +22,13 @@ from hearth.core.text.shortcodes import emoji_for_shortcode
 from hearth.core.webhooks.truncation import valid_url
 
 MAX_INPUT_LENGTH = 8000
-"""Maximum characters that a webhook converts of one text. No message shows as many."""
+"""Maximum input length per text for webhooks. This is more than any message can show."""
 
 MAX_INDENT = 8
 """Maximum nesting of lists, as on Slack."""
 
 _ELEMENT_COST, _MARK_COST = 16, 4
-"""The work for an element of rich text and for a mark or line, in characters of the budget."""
+"""Budget cost, in characters, of a rich text element and of a mark or line."""
 
 
 class SlackText(Struct, kw_only=True):
@@ -107,12 +107,12 @@ _BROADCASTS = dict.fromkeys(("!channel", "!everyone", "!group"), "@everyone") | 
 
 
 def unescape_entities(text: str) -> str:
-    """Return a text without Slack's three entities."""
+    """Decode the three HTML entities that Slack uses."""
     return text.replace("&lt;", "<").replace("&gt;", ">").replace("&amp;", "&")
 
 
 def strip_links(text: str) -> str:
-    """Return a text for a place without links."""
+    """Replace links with their labels."""
     return unescape_entities(re.sub(_ANGLED, lambda match: match["label"] or match["target"], text))
 
 
@@ -143,7 +143,7 @@ class SlackConverter:
         return "\n".join(paragraphs).strip()
 
     def convert_literal(self, text: str | None) -> str:
-        """Return a text in which Slack shows no styles as Markdown."""
+        """Convert unstyled Slack text to Markdown."""
         lines = self._take_text(text).split("\n")
         return "\n".join(
             write_line(self._parse_spans(line, _LITERAL_TOKEN)) for line in lines
@@ -156,7 +156,7 @@ class SlackConverter:
         return " ".join(" ".join(words).split())
 
     def convert_rich_text(self, parts: Iterable[SlackPart]) -> str:
-        """Return the elements of a `convert_rich_text` block as Markdown."""
+        """Convert the elements of a `rich_text` block to Markdown."""
         paragraphs: list[str] = []
         depth = -1
         for part in parts:
@@ -185,7 +185,7 @@ class SlackConverter:
         return emoji_for_shortcode(name)
 
     def span_text(self, span: Span) -> str:
-        """Return what stands for a span where Markdown has no effect."""
+        """Return a span's plain text, for contexts without Markdown."""
         return span.text or span.url or ""
 
     def _join_text(self, spans: Iterable[Span]) -> str:

@@ -1,6 +1,6 @@
-"""Fits texts and addresses from other services into the limits of a message.
+"""Truncates content from other services to fit message limits.
 
-These senders do not know the limits and do not try again, so a shortened message beats a refusal.
+These senders neither know the limits nor retry, so a shortened message is better than an error.
 """
 
 from collections.abc import Iterable
@@ -25,14 +25,12 @@ from hearth.core.messages.embeds import (
 from hearth.core.text.unicode import ellipsize
 
 MAX_URL_LENGTH = 2048
-"""Maximum characters of an address."""
 
 MAX_FIELDS = 25
-"""Maximum fields of an embed."""
 
 
 def shorten(text: str | None, limit: int) -> str:
-    """Return a text without outer white space; a longer one than `limit` ends with an ellipsis."""
+    """Strip whitespace, and truncate to `limit` with an ellipsis."""
     return ellipsize((text or "").strip(), limit)
 
 
@@ -44,7 +42,7 @@ def valid_url(url: str | None) -> str | None:
 
 
 def truncate_embeds(embeds: Iterable[Embed]) -> list[Embed]:
-    """Return embeds within all limits, without invalid addresses and without empty embeds."""
+    """Return embeds within all limits, without invalid URLs and without empty embeds."""
     budget = _EmbedBudget()
     results: list[Embed] = []
     for embed in embeds:
@@ -64,13 +62,13 @@ def truncate_embeds(embeds: Iterable[Embed]) -> list[Embed]:
 
 
 class _EmbedBudget:
-    """The characters that the embeds of one message have left."""
+    """The remaining character budget for one message's embeds."""
 
     def __init__(self) -> None:
         self._remaining = MAX_EMBED_CHARACTERS
 
     def truncate(self, embed: Embed) -> Embed:
-        """Return what fits of an embed."""
+        """Truncate an embed to the remaining budget."""
         result = Embed(url=valid_url(embed.url), color=embed.color, timestamp=embed.timestamp)
         result.title = self._take_text(embed.title, MAX_TITLE_LENGTH)
         author, footer = embed.author, embed.footer

@@ -83,7 +83,6 @@ class GifProvider(ABC):
         """Return the renditions to post and those for the thumbnail, best first."""
 
     async def search(self, query: str, page: int) -> GifPage:
-        """See the port."""
         cached = self._cache.get((query, page))
         if cached is not None and self._now() < cached[0]:
             return cached[1]

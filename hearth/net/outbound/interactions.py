@@ -45,9 +45,9 @@ class EndpointClient:
         wait_s: float,
         receive: FileReceiver | None = None,
     ) -> EndpointResponse:
-        """See the port. The text of an error never has the path of the address."""
+        """POST an interaction. Error messages never include the URL's path."""
         if self._session is None:
-            # Without a limit of connections, a slow endpoint cannot hold up the others.
+            # No connection limit, so that a slow endpoint cannot block the others.
             self._session = self._policy.create_session(
                 connections=0, headers=HEADERS, auto_decompress=False
             )

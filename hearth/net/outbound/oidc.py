@@ -1,4 +1,4 @@
-"""A provider of OpenID Connect: discovery, the code flow with PKCE, and checks of ID tokens."""
+"""An OpenID Connect client: discovery, the code flow with PKCE, and ID token validation."""
 
 import asyncio
 import hashlib
@@ -24,32 +24,31 @@ from hearth.net.outbound.oidc_errors import classify_token_error, describe_token
 from hearth.net.outbound.policy import BlockedHostError, OutboundPolicy
 
 ALGORITHMS = "RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512"
-"""The signatures that ID tokens may have."""
+"""Accepted ID token signature algorithms."""
 
 TIMEOUT = ClientTimeout(total=6.0)
-"""Time for a provider to answer one request. Clients wait for three of them."""
+"""Timeout per provider request. A login makes three of them."""
 
 MAX_RESPONSE_BYTES = 1 << 20
-"""Maximum length of an answer."""
 
 DISCOVERY_TTL_S = 300
-"""Time for which the addresses of a provider are kept."""
+"""How long a discovery document is cached."""
 
 LEEWAY_S = 60
-"""Maximum difference between the clocks of a provider and this server."""
+"""Allowed clock skew between the provider and this server."""
 
 RETRY_DELAY_S, MAX_RETRY_DELAY_S = 0.25, 2.0
-"""The wait before the only retry, and the longest that a person is kept waiting for one."""
+"""Minimum and maximum delay before the single retry."""
 
 USERINFO_TIMEOUT_S = 3.0
-"""Timeout for a person's names. A login works without them."""
+"""Timeout for fetching a user's names, which are optional for login."""
 
 _ISSUER_ALIASES = {"accounts.google.com": "https://accounts.google.com"}
 """Google documents both forms for its ID tokens."""
 
 
 class OidcDiscovery(Struct, kw_only=True):
-    """The parts of a provider's description that Hearth reads."""
+    """The discovery document fields that Hearth uses."""
 
     issuer: str
     authorization_endpoint: str
@@ -77,7 +76,7 @@ class IdTokenClaims(Struct, kw_only=True):
 
 
 class OidcClient:
-    """The `Provider` port. `hosts` are internal hosts that it may use beside the issuer's own."""
+    """An SSO provider client. `hosts` are allowed internal hosts besides the issuer's own."""
 
     def __init__(
         self,
@@ -109,7 +108,7 @@ class OidcClient:
         self.problem: str | None = None
 
     async def login_url(self, visit: SsoAuthRequest) -> str:
-        """Return the address where a visit begins."""
+        """Return the provider's authorization URL for a login attempt."""
         query = {
             "response_type": "code",
             "client_id": self._client_id,
@@ -126,14 +125,14 @@ class OidcClient:
             return str(URL((await self.discover()).authorization_endpoint).update_query(query))
 
     async def exchange_code(self, visit: SsoAuthRequest, code: str) -> SsoProfile:
-        """Return the person who came back from a visit with `code`."""
+        """Exchange an authorization code, and return the authenticated user."""
         with self._track_health():
             status, tokens = await self.request_tokens(visit, code)
             token = tokens.get("id_token")
             if status != 200 or not isinstance(token, str):
                 text = f"The provider gave no ID token: {describe_token_error(status, tokens)}."
                 raise SsoProviderError(text, classify_token_error(status, tokens))
-            # Keys are read for each log-in, so a provider can replace them at any moment.
+            # Keys are fetched on every login, so the provider can rotate them at any time.
             claims = await asyncio.to_thread(_verify_signature, token, await self.fetch_keys())
             self._validate_claims(claims, visit, (await self.discover()).issuer)
         self._health.record_success(self._clock.now())
@@ -172,7 +171,7 @@ class OidcClient:
         self.problem = None if problem is None else problem.text
 
     def _validate_claims(self, claims: IdTokenClaims, visit: SsoAuthRequest, issuer: str) -> None:
-        """Raise `SsoProviderError` unless an ID token was made for this visit to this server."""
+        """Raise `SsoProviderError` unless the ID token was issued for this client and login."""
         wall = self._clock.wall()
         audience = [claims.aud] if isinstance(claims.aud, str) else claims.aud
         party = claims.azp or (audience[0] if len(audience) == 1 else None)
@@ -188,7 +187,7 @@ class OidcClient:
             )
         if not 1 <= len(claims.sub) <= 255 or not claims.sub.isprintable():
             raise SsoProviderError("The ID token has an invalid subject.", FailureKind.ITEM)
-        # Some providers ignore `max_age` and name no time. Their own session is the proof then.
+        # Some providers ignore `max_age` and omit `auth_time`, so we rely on their session.
         if visit.max_age_s is None or claims.auth_time is None:
             return
         if claims.auth_time < visit.began_s - visit.max_age_s - LEEWAY_S:
@@ -197,7 +196,7 @@ class OidcClient:
             )
 
     async def discover(self) -> OidcDiscovery:
-        """Return the description of the provider. Raises `SsoProviderError`."""
+        """Return the provider's discovery document. Raises `SsoProviderError`."""
         now = self._clock.now()
         if self._discovery is not None and now < self._discovery[0]:
             return self._discovery[1]
@@ -237,7 +236,7 @@ class OidcClient:
         return self._keys
 
     async def request_tokens(self, visit: SsoAuthRequest, code: str) -> tuple[int, dict[str, Any]]:
-        """Return the status and the answer of the token endpoint. Raises `SsoProviderError`."""
+        """Return the token endpoint's status and body. Raises `SsoProviderError`."""
         discovery = await self.discover()
         form = {
             "grant_type": "authorization_code",
@@ -324,7 +323,7 @@ class OidcClient:
 
 
 def is_secure_url(address: str) -> bool:
-    """Return whether nobody between can read requests to an address: HTTPS, or this machine."""
+    """Return whether a URL is safe from eavesdropping: HTTPS or loopback."""
     try:
         url = URL(address)
         host = url.raw_host
@@ -336,7 +335,7 @@ def is_secure_url(address: str) -> bool:
 
 
 def _verify_signature(token: str, keys: Mapping[str, Any]) -> IdTokenClaims:
-    """Return the claims of an ID token if one of the keys has signed it. Blocks its thread."""
+    """Verify an ID token's signature and return its claims. Blocking."""
     from joserfc import jwk, jws
 
     registry = jws.JWSRegistry(algorithms=ALGORITHMS, strict_check_header=False)

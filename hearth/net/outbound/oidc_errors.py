@@ -1,6 +1,6 @@
 """Classifies the errors of a token endpoint: RFC 6749 section 5.2, and providers' additions.
 
-Anybody can make Hearth redeem a made-up code, so errors that a code can cause raise no alert.
+Anyone can make Hearth redeem a made-up code, so errors that a code can cause raise no alert.
 """
 
 import re
@@ -11,7 +11,7 @@ from hearth.core.retry import FailureKind, classify_status
 
 _ERRORS = {
     "invalid_client": FailureKind.OPERATOR,
-    "unauthorized_client": FailureKind.OPERATOR,  # Also Keycloak's reply to a wrong secret.
+    "unauthorized_client": FailureKind.OPERATOR,  # Also Keycloak's response to a wrong secret.
     "unsupported_grant_type": FailureKind.OPERATOR,
     "invalid_scope": FailureKind.OPERATOR,
     "invalid_grant": FailureKind.ITEM,
@@ -48,7 +48,7 @@ _ENTRA_ERRORS = {
 
 
 def classify_token_error(status: int, response: Mapping[str, Any]) -> FailureKind:
-    """Return what a reply without an ID token means."""
+    """Return what a response without an ID token means."""
     if _known_cause(response):
         return FailureKind.OPERATOR
     by_status = FailureKind.OPERATOR if status in (404, 410) else classify_status(status)
@@ -58,7 +58,7 @@ def classify_token_error(status: int, response: Mapping[str, Any]) -> FailureKin
 
 
 def describe_token_error(status: int, response: Mapping[str, Any]) -> str:
-    """Name the error of a reply. The provider's description stays out: it can quote secrets."""
+    """Describe an error response. The provider's description is omitted, as it may hold secrets."""
     error = str(response.get("error"))
     name = error if re.fullmatch(r"[a-z_]{1,40}", error) else f"status {status}"
     return f"{name} ({cause})" if (cause := _known_cause(response)) else name

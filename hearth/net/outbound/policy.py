@@ -1,7 +1,7 @@
-"""Keeps requests to other servers away from internal hosts.
+"""SSRF protection: keeps outbound requests away from internal hosts.
 
-People choose many addresses that Hearth sends requests to: links in messages, push services of
-their devices. `OutboundPolicy.create_session` gives the only HTTP client for such addresses.
+Many URLs are user-controlled, such as links in messages and push endpoints. Always fetch them
+through `OutboundPolicy.create_session`.
 """
 
 import asyncio
@@ -25,7 +25,7 @@ from aiohttp.abc import AbstractResolver, ResolveResult
 from yarl import URL
 
 DEFAULT_PORTS = (80, 443)
-"""Ports of hosts that the operator does not name."""
+"""The ports allowed for hosts that are not on the allowlist."""
 
 _GLOBAL_UNICAST = ip_network("2000::/3")
 _DOCUMENTATION = ip_network("3fff::/20")
@@ -34,17 +34,17 @@ _COMPATIBLE = ip_network("::/96")
 _NAT64 = ip_network("64:ff9b::/96")
 
 MAX_LOOKUPS = 64
-"""Maximum host names that are looked up at the same time. Each one has a thread."""
+"""Maximum number of concurrent DNS lookups. Each uses a thread."""
 
 
 class BlockedHostError(ClientError):
-    """A request that Hearth does not send. The text tells the reason."""
+    """The policy blocked a request. The message says why."""
 
 
 def is_public_address(address: str) -> bool:
-    """Return whether an IP address belongs to a host on the public internet.
+    """Return whether an IP address is on the public internet.
 
-    IPv6 addresses that lead to an IPv4 address are judged by the IPv4 address.
+    IPv6 addresses that embed an IPv4 address are judged by that address.
     """
     try:
         ip = ip_address(address)
@@ -54,7 +54,7 @@ def is_public_address(address: str) -> bool:
 
 
 def _effective_addresses(ip: IPv4Address | IPv6Address) -> tuple[IPv4Address | IPv6Address, ...]:
-    """Return the addresses that packets to `ip` reach, translated and tunnelled ones included."""
+    """Return the addresses that packets to `ip` reach, after translation or tunneling."""
     if isinstance(ip, IPv4Address):
         return (ip,)
     if ip.teredo:
@@ -74,7 +74,7 @@ def _is_global_unicast(ip: IPv4Address | IPv6Address) -> bool:
 
 
 def resolve_host(host: str) -> list[str]:
-    """Return all IP addresses of a host name. Raises OSError. Blocks its thread."""
+    """Resolve a hostname to all its IP addresses. Blocking; raises OSError."""
     try:
         addresses = socket.getaddrinfo(
             host, None, type=socket.SOCK_STREAM, flags=socket.AI_ADDRCONFIG
@@ -85,11 +85,11 @@ def resolve_host(host: str) -> list[str]:
 
 
 class OutboundPolicy:
-    """The hosts that Hearth sends requests to: public ones, and those that the operator allows.
+    """Allows requests only to public hosts and to those on the operator's allowlist.
 
-    `allowed` has hosts as `HOST` (with the ports 80 and 443) or `HOST:PORT`. `blocked` has domains
-    that get no requests, with all their subdomains. If there is a `proxy`, it resolves the names of
-    all hosts, and decides about them.
+    `allowed` entries are `HOST` (ports 80 and 443) or `HOST:PORT`. `blocked` lists domains,
+    including their subdomains. With a `proxy`, the proxy resolves hostnames and is responsible for
+    filtering them.
     """
 
     def __init__(
@@ -111,11 +111,10 @@ class OutboundPolicy:
     def create_session(
         self, *, connections: int = 100, dns_ttl_s: int = 10, **options: Any
     ) -> ClientSession:
-        """Return an HTTP client that refuses other hosts with `BlockedHostError`, after redirects
-        too.
+        """Create an HTTP session that raises `BlockedHostError`, even after redirects.
 
-        The client keeps no cookies, and the addresses of names for `dns_ttl_s` seconds. It opens at
-        most so many `connections`; 0 means no limit. `options` are those of ClientSession.
+        It stores no cookies and caches DNS for `dns_ttl_s`. `connections` limits the pool; 0 means
+        unlimited. `options` are passed to ClientSession.
         """
         return ClientSession(
             connector=TCPConnector(
@@ -128,14 +127,11 @@ class OutboundPolicy:
         )
 
     def is_allowlisted(self, url: URL) -> bool:
-        """Return whether the operator has named the host of a URL."""
+        """Return whether a URL's host is on the operator's allowlist."""
         return (url.raw_host, url.port) in self._allowed
 
     def check_url(self, url: URL) -> None:
-        """Raise `BlockedHostError` if the URL alone is reason enough.
-
-        Names are checked when resolved.
-        """
+        """Raise `BlockedHostError` for a forbidden URL. Hostnames are checked at resolution."""
         host, port = url.raw_host, url.port
         if url.scheme not in ("http", "https") or not host:
             raise BlockedHostError("Only http:// and https:// URLs are allowed.")
@@ -158,10 +154,9 @@ class OutboundPolicy:
         return addresses
 
     def _resolve_in_thread(self, host: str) -> asyncio.Future[list[str]]:
-        """Look up a host in a thread of its own.
+        """Resolve a host in a dedicated daemon thread.
 
-        The threads of an executor would delay the end of the process until a slow name server
-        answers, and its other work too.
+        In an executor, a slow name server would block other work and delay process exit.
         """
         loop = asyncio.get_running_loop()
         future: asyncio.Future[list[str]] = loop.create_future()
@@ -200,7 +195,7 @@ class OutboundPolicy:
 
 
 class _Resolver(AbstractResolver):
-    """Gives aiohttp the checked addresses, so that nothing is resolved a second time."""
+    """Gives aiohttp the validated addresses, which prevents DNS rebinding."""
 
     def __init__(self, policy: OutboundPolicy) -> None:
         self._policy = policy

@@ -1,4 +1,4 @@
-"""Requests the pages and images that link previews show."""
+"""Fetches pages and images for link previews."""
 
 from collections.abc import AsyncGenerator
 from contextlib import aclosing, asynccontextmanager
@@ -14,15 +14,14 @@ from hearth.core.messages.previews.ports import (
 from hearth.net.outbound.policy import OutboundPolicy
 
 REQUEST_TIMEOUT_S = 5.0
-"""Time for one request, with its redirects and its content."""
+"""Total timeout per request, including redirects and the body."""
 
 MAX_REDIRECTS = 3
-"""Maximum redirects of one request."""
 
 HEADERS = {
     "User-Agent": "Mozilla/5.0 (compatible; Hearthbot/1.0; link preview)",
     "Accept": "text/html, application/xhtml+xml, image/*;q=0.9, */*;q=0.1",
-    # Unpacking needs memory and time, so it is left to the process that reads pages.
+    # Decompression costs memory and CPU, so it is left to the page parser process.
     "Accept-Encoding": "identity",
 }
 
@@ -30,22 +29,21 @@ _CONNECTION_ERRORS = ClientConnectorError, TimeoutError
 
 
 class HttpWebClient:
-    """Implements the `Web` port. It sends no cookies and does not say who asks."""
+    """Implements `WebClient`. It sends no cookies and does not identify the user."""
 
     def __init__(self, policy: OutboundPolicy) -> None:
         self._policy = policy
 
     @asynccontextmanager
     async def get(self, url: str, timeout_s: float | None = None) -> AsyncGenerator[WebResponse]:
-        """See the port."""
-        # A session of its own costs little, and nothing of it stays for the next request.
+        # A new session is cheap, and shares no state with the next request.
         async with self._policy.create_session(
             headers=HEADERS,
             auto_decompress=False,
             timeout=ClientTimeout(total=timeout_s or REQUEST_TIMEOUT_S),
         ) as session:
             try:
-                # aiohttp's limit includes the last answer.
+                # aiohttp's limit includes the final response.
                 response = await session.get(url, max_redirects=MAX_REDIRECTS + 1)
             except (ClientError, TimeoutError, OSError, ValueError) as error:
                 kind = FetchConnectionError if isinstance(error, _CONNECTION_ERRORS) else FetchError

@@ -1,4 +1,4 @@
-"""Asks the address in `[updates] url` for the newest version of Hearth, and downloads its files."""
+"""Checks `[updates] url` for the latest Hearth release, and downloads its files."""
 
 import asyncio
 import html
@@ -15,29 +15,28 @@ from hearth.net.outbound.policy import BlockedHostError, OutboundPolicy
 TIMEOUT_S = 15.0
 
 DOWNLOAD_TIMEOUT_S = 1800.0
-"""Maximum time for the download of a program."""
 
 MAX_PAGE_BYTES = 1 << 20
-"""Bytes of the answer that are read."""
 
 MAX_DOWNLOAD_BYTES = 512 << 20
-"""Maximum size of a program."""
 
 _HEADERS = {"User-Agent": "Hearth"}
 
 PolicyOrProxy = OutboundPolicy | str | None
-"""The rules for an address that the console has set. An address in the settings file may be an
-internal one, and needs only the proxy, if there is one."""
+"""The policy for a URL set in the console, or just the proxy for one from the config file.
+
+The config file is trusted, so its URL may be internal.
+"""
 
 
 class ReleaseFetchError(Exception):
-    """The address names no version. The text is a sentence, without the address's secrets."""
+    """A release could not be fetched. The message never includes secrets from the URL."""
 
 
 async def fetch_latest_version(url: str, route: PolicyOrProxy) -> str:
-    """Return the newest release that the page at `url` names. Raises `ReleaseFetchError`.
+    """Return the latest release listed at `url`. Raises `ReleaseFetchError`.
 
-    The request tells nothing about this server.
+    The request reveals nothing about this server.
     """
     _, text = await _read_page(url, route)
     newest = find_latest_release(text)
@@ -49,7 +48,7 @@ async def fetch_latest_version(url: str, route: PolicyOrProxy) -> str:
 
 
 async def download_release(url: str, route: PolicyOrProxy, file: Path) -> None:
-    """Download the file of this name that the page at `url` lists. Raises NoAnswer, OSError."""
+    """Download the release file with this name. Raises `ReleaseFetchError` or OSError."""
     name, remaining = file.name, MAX_DOWNLOAD_BYTES
     final_url, page = await _read_page(url, route)
     try:
@@ -93,9 +92,9 @@ async def _read_page(url: str, route: PolicyOrProxy) -> tuple[str, str]:
 
 
 def _candidate_urls(name: str, page: str, url: str, final_url: str) -> list[str]:
-    """Return where a file can be: at its link, beside its program's link, or beside the page.
+    """Return candidate URLs for a file: its own link, next to the binary, or next to the page.
 
-    Code hosts redirect each file to a signed URL, so the page's original URL counts too.
+    Code hosts redirect each file to a signed URL, so the page's original URL is tried too.
     """
     words = re.split(r"""[\s"'<>()]+|href=""", html.unescape(page).replace("\\/", "/"))
     links = {word.partition("?")[0].rpartition("/")[2]: word for word in words if "/" in word}

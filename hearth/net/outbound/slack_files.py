@@ -17,7 +17,6 @@ from hearth.net.outbound.policy import BlockedHostError, OutboundPolicy
 HOSTS = frozenset({"files.slack.com", "files-origin.slack.com", "avatars.slack-edge.com"})
 
 RETRY_DELAYS_S = 1.0, 5.0, 20.0, 60.0
-"""Pauses before the retries of a request."""
 
 MAX_REDIRECTS = 3
 _MAX_WAIT_S = 300.0
@@ -25,7 +24,7 @@ _TIMEOUT = ClientTimeout(total=3600, connect=30, sock_read=60)
 
 
 class _TemporaryError(Exception):
-    """The host has answered with a temporary error."""
+    """The host responded with a temporary error."""
 
     def __init__(self, response: ClientResponse) -> None:
         super().__init__(response.status)
@@ -34,7 +33,7 @@ class _TemporaryError(Exception):
 
 
 class SlackFileHost:
-    """Slack's file hosts. With a `override_url`, all requests go to that address instead."""
+    """Slack's file hosts. With `override_url`, all requests go there instead."""
 
     def __init__(
         self,
@@ -53,7 +52,7 @@ class SlackFileHost:
         self._giphy_down = False
 
     def can_fetch(self, url: str) -> bool:
-        """Return whether an address belongs to Slack's or Giphy's file hosts."""
+        """Return whether a URL belongs to Slack's or Giphy's file hosts."""
         try:
             parsed = URL(url)
             origin = parsed.scheme, parsed.port, parsed.user
@@ -64,7 +63,7 @@ class SlackFileHost:
     async def read(self, url: str, max_bytes: int) -> AsyncIterator[bytes]:
         """Yield a file.
 
-        Raises `FileUnavailableError`, or `ImportSourceError` if trying later could help.
+        Raises `FileUnavailableError`, or `ImportSourceError` if retrying could help.
         """
         if self._giphy_down and is_giphy(url):
             raise FileUnavailableError("download_failed")
@@ -77,7 +76,7 @@ class SlackFileHost:
                         start, length = max(received - length, 0), length + len(chunk)
                         if max(length, response.content_length or 0) > max_bytes:
                             raise FileUnavailableError("file_too_large")
-                        if length > received:  # A retry skips what the caller has already.
+                        if length > received:  # On a retry, skip the bytes already yielded.
                             received = length
                             yield chunk[start:]
                 return
@@ -100,7 +99,7 @@ class SlackFileHost:
             await self._session.close()
 
     def _outage_error(self, url: str) -> Exception:
-        """Return the error for an outage. Only one of Slack stops the import."""
+        """Return the error for an outage. Only a Slack outage stops the import."""
         if not is_giphy(url):
             return ImportSourceError("slack_unreachable")
         self._giphy_down = True
@@ -143,6 +142,6 @@ class SlackFileHost:
 
 
 def _is_login_page(response: ClientResponse) -> bool:
-    """Return whether a web page has come in place of a file of another type."""
+    """Return whether an HTML page was served instead of the expected file type."""
     expected = guess_type(response.url.name)[0] or "text/html"
     return response.content_type == "text/html" and "html" not in expected

@@ -1,4 +1,4 @@
-"""Sends letters through the operator's mail server, and explains failures in plain words."""
+"""Sends email over SMTP, and turns failures into actionable messages."""
 
 import asyncio
 import hashlib
@@ -51,35 +51,35 @@ REPLY_TIMEOUT_S = 600.0
 """Timeout for each later reply. A shorter one causes duplicates (RFC 5321, 4.5.3.2.6)."""
 
 SEND_TIMEOUT_S = 900.0
-"""Time for one letter, from the connection to the last answer."""
+"""Overall timeout per email."""
 
 DIGEST_PAUSE_S = 3600.0
-"""Time for which digests wait after a refusal of the account. Password resets need its quota."""
+"""How long digests pause after an account-level rejection, to save quota for password resets."""
 
 MAX_REJECTED = 5
 """If this many addresses in a row are rejected, the cause is probably not the addresses."""
 
 SMTP_CLOSING = 421
-"""The reply of a server that ends the connection, at any step."""
+"""The reply code with which a server closes the connection, at any step."""
 
 _TEST_HINT = "Fix the cause, then send a test: hearth doctor mail ADDRESS"
 
 INITIAL_BACKOFF_S, MAX_BACKOFF_S = 15.0, 600.0
-"""Pauses after the server cannot be used. Each failure doubles the pause."""
+"""Bounds of the exponential backoff while the server is unavailable."""
 
 DEFAULT_PORTS = {"starttls": 587, "tls": 465, "none": 25}
 
 _BODY_POLICY = policy.SMTP.clone(cte_type="7bit")
-"""Encodes other characters, because not every mail server accepts 8-bit text (RFC 6152)."""
+"""Encodes non-ASCII text, because not every mail server accepts 8-bit data (RFC 6152)."""
 
 _HEADER_POLICY = _BODY_POLICY.clone(max_line_length=900)
-"""Keeps long URLs in headers whole. The usual limit would encode them, and nobody reads that."""
+"""Keeps long header URLs intact. The default limit would encode them, which breaks clients."""
 
 _ADDRESS = re.compile(r"[^\s<>@]+@[^\s<>@]+")
 
 
 class SmtpSettings(Struct, frozen=True, kw_only=True):
-    """The section `[mail]`, as far as sending depends on it. `name` is the name of this server."""
+    """The `[mail]` settings needed for sending. `name` is this server's name."""
 
     server: str
     sender: str
@@ -91,13 +91,13 @@ class SmtpSettings(Struct, frozen=True, kw_only=True):
 
 
 class SmtpMailer:
-    """The operator's mail server."""
+    """Implements `Mailer` over SMTP."""
 
     def __init__(self, settings: SmtpSettings, now: Callable[[], float] = time.monotonic) -> None:
         self._settings = settings
         self._name = truncate_line(settings.name)
         self._now = now
-        # Reading the certificates of the system takes 20 ms, so all connections share them.
+        # Loading the system certificates takes 20 ms, so all connections share one context.
         self._tls = None if settings.tls == "none" else ssl.create_default_context()
         self._paused_until = 0.0
         self._backoff_s = INITIAL_BACKOFF_S
@@ -113,10 +113,10 @@ class SmtpMailer:
         return f"{settings.server}:{settings.port or DEFAULT_PORTS[settings.tls]}"
 
     async def send(self, email: OutgoingEmail) -> DeliveryResult:
-        """Send a letter. See `Mailer`.
+        """Send an email. See `Mailer`.
 
-        After a failure of the server itself, letters wait without a new attempt until the pause is
-        over. A server that hangs therefore delays one letter and not the whole queue.
+        After a server failure, emails are deferred without an attempt until the backoff ends. A
+        hanging server therefore delays one email, not the whole queue.
         """
         until = max(self._paused_until, self._digests_paused_until if email.unsubscribe else 0.0)
         wait_s = until - self._now()
@@ -157,7 +157,7 @@ class SmtpMailer:
         return DeliveryResult(result="sent")
 
     async def check(self) -> str:
-        """Connect and log in without sending a letter. Return what is wrong, or an empty text."""
+        """Connect and log in without sending anything. Return the problem, or ""."""
         client = self._create_client(CHECK_TIMEOUT_S)
         try:
             await client.connect()
@@ -168,7 +168,7 @@ class SmtpMailer:
         return ""
 
     def build_message(self, email: OutgoingEmail) -> bytes:
-        """Return a letter as it is sent. Raises ValueError if an address is invalid."""
+        """Build the MIME message. Raises ValueError if an address is invalid."""
         sender = self._settings.sender
         message = EmailMessage(_BODY_POLICY)
         message["From"] = _header_address(sender, self._name)
@@ -198,14 +198,14 @@ class SmtpMailer:
             start_tls=settings.tls == "starttls",
             tls_context=self._tls,
             timeout=timeout_s,
-            # The default would ask a name server for this machine's name, and block.
+            # The default does a blocking DNS lookup of this machine's name.
             local_hostname=sender.rpartition("@")[2],
         )
 
     def _handle_rejection(
         self, email: OutgoingEmail, reply: SMTPResponseException
     ) -> DeliveryResult:
-        """Handle the refusal of one letter. It must not block the others, so nothing pauses."""
+        """Handle the rejection of one email, without delaying the others."""
         at_recipient, now = isinstance(reply, SMTPRecipientRefused), self._now()
         rejection = classify_smtp_reply(reply.code, reply.message, at_recipient=at_recipient)
         what = "recipient" if at_recipient else "mail"
@@ -228,12 +228,12 @@ class SmtpMailer:
                 FailureKind.OPERATOR if widespread else FailureKind.ITEM, problem, now
             )
             return DeliveryResult(result="refused", reason=reason)
-        if widespread or not at_recipient:  # One full mailbox is no outage.
+        if widespread or not at_recipient:  # One full mailbox is not an outage.
             self.health.record_failure(FailureKind.TEMPORARY, problem, now)
         return DeliveryResult(result="later", reason=reason)
 
     def _handle_outage(self, error: Exception) -> DeliveryResult:
-        """Handle a failure that all other letters would have too."""
+        """Handle a failure that would affect every email."""
         now, wait_s = self._now(), self._backoff_s
         self._pause_reason, self._paused_until = self._explain_error(error), now + wait_s
         self._backoff_s = min(wait_s * 2, MAX_BACKOFF_S)
@@ -245,7 +245,7 @@ class SmtpMailer:
         return DeliveryResult(result="later", wait_s=wait_s, reason=self._pause_reason)
 
     def _explain_error(self, error: Exception) -> str:
-        """Say in plain words why the mail server cannot be used, and what to do."""
+        """Explain why the mail server is unusable, and how to fix it."""
         endpoint, settings = self.endpoint, self._settings
         causes = _exception_chain(error)
         if isinstance(error, SMTPResponseException) and 400 <= error.code < 500:
@@ -303,9 +303,9 @@ class SmtpMailer:
 
 
 def _is_message_error(reply: SMTPResponseException) -> bool:
-    """Return whether another letter could get another reply."""
+    """Return whether the error is specific to this email."""
     if isinstance(reply, SMTPSenderRefused):
-        return reply.code == 552  # Email announces the size.
+        return reply.code == 552  # MAIL FROM announces the size.
     return isinstance(reply, SMTPRecipientRefused | SMTPDataError) and reply.code != SMTP_CLOSING
 
 
@@ -342,7 +342,7 @@ async def _has_smtputf8(client: SMTP) -> bool:
 
 
 async def _disconnect(client: SMTP) -> None:
-    """End a connection. The letter is accepted or refused by now, so errors do not matter."""
+    """Close a connection. The email's outcome is already known, so errors are ignored."""
     with suppress(SMTPException, OSError):
         if client.is_connected:
             async with asyncio.timeout(1.0):
@@ -351,7 +351,6 @@ async def _disconnect(client: SMTP) -> None:
 
 
 def _exception_chain(error: BaseException | None) -> list[BaseException]:
-    """Return an error with the errors that caused it."""
     found: list[BaseException] = []
     while error is not None and len(found) < 10:
         found.append(error)
@@ -360,10 +359,10 @@ def _exception_chain(error: BaseException | None) -> list[BaseException]:
 
 
 def _format_reply(text: str) -> str:
-    """Return the answer of a mail server in one line that ends with a full stop."""
+    """Format a server reply as one line ending in a period."""
     return truncate_line(text, 300).rstrip(".") + "."
 
 
 def redact_addresses(text: str) -> str:
-    """Return a text without e-mail addresses, for the log."""
+    """Remove email addresses from text, for logging."""
     return _ADDRESS.sub("…", text)

@@ -1,4 +1,4 @@
-"""Classifies a mail server's refusal of a recipient or a message (RFC 5321, RFC 3463).
+"""Classifies a mail server's rejection of a recipient or a message (RFC 5321, RFC 3463).
 
 Providers report problems of the sending account at these steps too. Some send no enhanced status
 code, or one that also has another meaning, so the text of a reply counts as well.
@@ -46,7 +46,7 @@ _ANY_CLASS = (
         r"|(unable|not permitted|not allowed) to relay",
     ),
 )
-"""Amazon SES reports its daily quota with 454, and Postfix a refusal to relay."""
+"""Amazon SES reports its daily quota with 454, and Postfix a rejection to relay."""
 
 _PERMANENT = (
     (

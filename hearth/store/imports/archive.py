@@ -1,7 +1,7 @@
 """Reads an export in place, whether it is a folder, a zip file or a single file.
 
-An `ImportArchive` lists its plain files once, and opens nothing that is not in this list. A path
-from within the export is only ever a key into the list, so no path leads out.
+`ImportArchive` lists its regular files once and opens nothing else. Paths found inside the export
+are only used as keys into that list, which prevents path traversal.
 """
 
 import asyncio
@@ -26,13 +26,13 @@ from hearth.store.imports.folders import FolderContainer, open_regular_file
 from hearth.store.imports.zips import ZipContainer
 
 MAX_NAMED_LOSSES = 200
-"""Maximum files that are named as losses. Further ones are only counted."""
+"""Maximum number of files that are named as losses. The rest are only counted."""
 
 _MAX_NAME_CHARS = 100_000_000
-"""Maximum characters in the names of all files together."""
+"""Maximum length of the names of all files together."""
 
 _BATCH_BYTES = 1 << 20
-"""Bytes of a file that one visit to a thread reads."""
+"""Bytes read per hop to the worker thread."""
 
 _CODE_PAGES = "utf-8", "cp850", "cp852", "cp866", "cp857", "cp1252", "cp932", "gbk", "cp949", "big5"
 """Encodings of names in old zip files. Such a name is listed as if it were in code page 437."""
@@ -49,12 +49,12 @@ class ImportArchive:
         """List the files at `path`. Raises `ImportSourceError`."""
         self.path, self.name = path, printable_filename(path.name)
         self.entries: list[ArchiveEntry] = []
-        """All plain files, in the order of their names."""
+        """All regular files, in the order of their names."""
         self.losses: list[ImportLoss] = []
-        """Links, special files, names that lead out, and the tear of a zip."""
+        """Symlinks, special files, paths that escape the export, and zip truncation."""
         self._by_key: dict[int, ArchiveEntry] = {}
         self._collisions: dict[str, ArchiveEntry] = {}
-        """Files whose names differ from an earlier one only in letter case or normal form."""
+        """Files whose names differ from an earlier one only in case or Unicode normalization."""
         self._container = _open_container(path)
         try:
             self._build_index()
@@ -63,12 +63,12 @@ class ImportArchive:
             raise
         folders = {entry.folder for entry in self.entries if entry.name.lower().endswith(".json")}
         self.root = min(folders, key=lambda name: (len(name), name), default="")
-        """The outermost folder with a JSON file. Folders that only wrap the export end here."""
+        """The outermost folder that contains a JSON file, which skips any wrapper folders."""
 
     def find(self, path: str, folder: str | None = None) -> ArchiveEntry | None:
-        """Return the file at `path`, seen from `folder` or else from the export's top.
+        """Return the file at `path`, relative to `folder` or the export's root.
 
-        Letter case, Unicode's normal form, and `\\` in place of `/` do not matter.
+        Case, Unicode normalization and the direction of slashes are ignored.
         """
         folder = self.root if folder is None else folder
         for spelling in encoding_variants(path):
@@ -82,10 +82,7 @@ class ImportArchive:
         return None
 
     def read(self, entry: ArchiveEntry) -> Iterator[bytes]:
-        """Yield a file as far as it is whole.
-
-        Then raise `FileUnavailableError` if more is missing.
-        """
+        """Yield a file's intact part, then raise `FileUnavailableError` if it is truncated."""
         return self._container.read(entry)
 
     def read_all(self, entry: ArchiveEntry, max_bytes: int) -> bytes:
@@ -93,14 +90,11 @@ class ImportArchive:
         return b"".join(self._batches(entry, max_bytes))
 
     def stream(self, entry: ArchiveEntry | None, max_bytes: int) -> AsyncIterator[bytes]:
-        """Yield a file without blocking the event loop.
-
-        Raises `FileUnavailableError`, also for no file.
-        """
+        """Stream a file asynchronously. Raises `FileUnavailableError`, even if `entry` is None."""
         return iterate_in_thread(self._batches(entry, max_bytes))
 
     def close(self) -> None:
-        """Close the files that are open."""
+        """Close any open files."""
         self._container.close()
 
     def _batches(self, entry: ArchiveEntry | None, max_bytes: int) -> Iterator[bytes]:
@@ -142,7 +136,7 @@ class ImportArchive:
 
 
 def fold_filename(name: str) -> str:
-    """Return the form of a name that is equal for all letter cases and normal forms."""
+    """Normalize a name for case- and normalization-insensitive comparison."""
     return unicodedata.normalize("NFC", name).casefold()
 
 

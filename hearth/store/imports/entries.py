@@ -1,4 +1,4 @@
-"""The files of an export, and the rules for their names."""
+"""Archive entries, and rules for safe file names."""
 
 import re
 from collections.abc import Iterator
@@ -9,10 +9,13 @@ from msgspec import Struct
 from hearth.core.imports.foreign import ImportLoss
 
 CHUNK_BYTES = 64 << 10
-"""Bytes that one read returns at most. Decoding them takes well under a millisecond."""
+"""Maximum bytes per read. Decoding this much takes well under a millisecond."""
 
 MAX_FILES = 500_000
-"""Maximum files per export. Listing one takes about 400 bytes of memory, or 900 in a zip."""
+"""Maximum number of files per export.
+
+Listing one takes about 400 bytes of memory, or 900 in a zip.
+"""
 
 MAX_DEPTH = 32
 """Maximum number of nested folders."""
@@ -21,7 +24,7 @@ _ROOTED = re.compile(r"/|[A-Za-z]:(/|$)")
 
 
 class ArchiveEntry(Struct, frozen=True, gc=False):
-    """A plain file of an export. `name` is its path from the top, with `/` between the parts."""
+    """A regular file in an export. `name` is its slash-separated path from the root."""
 
     name: str
     size: int
@@ -41,23 +44,20 @@ class ArchiveContainer(Protocol):
     """A folder or a zip file. Several threads can read at once."""
 
     def entries(self) -> Iterator[ArchiveEntry | ImportLoss]:
-        """Yield each plain file, and a loss for anything else. Raises `ImportSourceError`."""
+        """Yield each regular file, and a loss for anything else. Raises `ImportSourceError`."""
         ...
 
     def read(self, entry: ArchiveEntry) -> Iterator[bytes]:
-        """Yield the content as far as it is whole.
-
-        Then raise `FileUnavailableError` if more is missing.
-        """
+        """Yield a file's intact part, then raise `FileUnavailableError` if it is truncated."""
         ...
 
     def close(self) -> None:
-        """Close the files that are open."""
+        """Close any open files."""
         ...
 
 
 def safe_join(path: str, folder: str = "") -> str | None:
-    """Return the name that `path` has, seen from `folder`. Return None if the path leads out."""
+    """Resolve `path` relative to `folder`. Return None if it escapes the export."""
     path = path.replace("\\", "/")
     if _ROOTED.match(path) or "\0" in path:
         return None
@@ -73,5 +73,5 @@ def safe_join(path: str, folder: str = "") -> str | None:
 
 
 def printable_filename(name: str) -> str:
-    """Return a file's name as text that any screen and any database takes."""
+    """Return a file name that is safe to display and store."""
     return "".join(each if each.isprintable() else "\ufffd" for each in name[-300:])

@@ -1,4 +1,4 @@
-"""The common part of the sources that read the export of another service."""
+"""The base class for import sources that read another service's export files."""
 
 import asyncio
 from abc import ABC, abstractmethod
@@ -35,7 +35,7 @@ class FileLossTracker:
         self._subjects: Counter[str] = Counter()
 
     def add(self, reason: str, subject: str = "", count: int = 1) -> None:
-        """Count a loss. A reason with many subjects gets no further ones."""
+        """Count a loss. Once a reason has too many subjects, new ones are counted unnamed."""
         if not count:
             return
         if (reason, subject) not in self._counts:
@@ -45,7 +45,7 @@ class FileLossTracker:
         self._counts[reason, subject] += count
 
     def add_damage(self, entry: ArchiveEntry, items: JsonListReader[Any]) -> None:
-        """Count everything that was wrong with a file that has been read."""
+        """Record the damage found while reading a file."""
         self.add("json_torn", entry.name, items.truncated)
         self.add("json_items_damaged", entry.name, items.skipped)
         self.add("json_encoding_guessed", entry.name, items.text.used_fallback)
@@ -59,10 +59,10 @@ class FileLossTracker:
 
 
 class FileSource(ABC):
-    """A `Source` that first reads all files once, to learn what is where.
+    """An `ImportSource` that starts by indexing all files.
 
-    The survey converts every message, so its numbers and losses are exact. All reading happens in
-    a thread, in short steps that can be cancelled.
+    The survey converts every message, so its counts and losses are exact. All reading happens in a
+    thread, in short cancelable steps.
     """
 
     def __init__(self, archive: ImportArchive) -> None:
@@ -74,7 +74,7 @@ class FileSource(ABC):
         self._members: list[ForeignMember] = []
         self._unreported: list[ImportLoss] = []
         self._executor = ThreadPoolExecutor(1, "import")
-        """Each further thread would compete with the event loop, and keep a heap of its own."""
+        """A single thread, because more would compete with the event loop and each keep a heap."""
         self._index_lock = asyncio.Lock()
 
     @abstractmethod
@@ -88,7 +88,7 @@ class FileSource(ABC):
         """Yield the messages with IDs above `after` in ascending order, and count their losses."""
 
     async def survey(self) -> SourceSurvey:
-        """Return what an import would bring, and what it would leave out."""
+        """Return what an import would include and skip."""
         guild, losses = await self.get_guild(), FileLossTracker()
         survey = SourceSurvey(guild=guild, threads=len(self._threads), members=len(self._members))
         async for _ in iterate_in_thread(self._count(survey, losses), self._executor):
@@ -97,7 +97,7 @@ class FileSource(ABC):
         return survey
 
     async def get_guild(self) -> ForeignGuild:
-        """Return the community."""
+        """Return the guild."""
         async with self._index_lock:
             if self._guild is None:
                 async for _ in iterate_in_thread(self._build_index(), self._executor):
@@ -137,7 +137,7 @@ class FileSource(ABC):
         return self._archive.stream(self._archive.find(url, ""), max_bytes)
 
     def take_losses(self) -> list[ImportLoss]:
-        """Return the losses of the index, once. The survey has named those of single messages."""
+        """Return the indexing losses once. The survey already reported per-message losses."""
         losses, self._unreported = self._unreported, []
         return losses
 

@@ -14,7 +14,7 @@ _OPEN_FLAGS = os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC
 
 
 def open_regular_file(path: str | Path, folder: int | None = None) -> int:
-    """Return a descriptor of a plain file. Raises `OSError` for links and special files."""
+    """Return a descriptor of a regular file. Raises `OSError` for links and special files."""
     file = os.open(path, _OPEN_FLAGS, dir_fd=folder)
     if not stat.S_ISREG(os.fstat(file).st_mode):
         os.close(file)
@@ -23,13 +23,13 @@ def open_regular_file(path: str | Path, folder: int | None = None) -> int:
 
 
 class FolderContainer:
-    """A folder with everything below it. With `only`, just these names at its top count."""
+    """A directory tree. `only` restricts it to these top-level names."""
 
     def __init__(self, path: Path, only: frozenset[str] | None = None) -> None:
         self._path, self._only = path, only
 
     def entries(self) -> Iterator[ArchiveEntry | ImportLoss]:
-        """Yield each plain file, and a loss for anything else."""
+        """Yield each regular file, and a loss for anything else."""
         pending = [""]
         while pending:
             folder = pending.pop()
@@ -41,7 +41,7 @@ class FolderContainer:
                 )
 
     def read(self, entry: ArchiveEntry) -> Iterator[bytes]:
-        """Yield the content of a file in pieces. Raises `FileUnavailableError`."""
+        """Yield the content of a file in chunks. Raises `FileUnavailableError`."""
         try:
             folder = self._open_directory(entry.folder)
             try:
@@ -77,7 +77,7 @@ class FolderContainer:
             os.close(fd)
 
     def _open_directory(self, folder: str) -> int:
-        """Open a folder part by part, so that a link that appeared meanwhile is not followed."""
+        """Open a directory one component at a time, so that a racing symlink is not followed."""
         fd = os.open(self._path, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
         for part in folder.split("/") if folder else ():
             outer = fd

@@ -1,4 +1,4 @@
-"""Tells by its content which program has written an export."""
+"""Detects an export's format from its content."""
 
 import re
 from typing import Literal
@@ -11,10 +11,9 @@ from hearth.store.imports.text_decoding import TextDecoder
 ExportFormat = Literal["dce", "slack", "hearth"]
 
 _SNIFF_LENGTH = 4096
-"""Characters at the start of a file that decide its kind."""
+"""How many leading characters of a file are inspected."""
 
 _MAX_SNIFFED_FILES = 2000
-"""Maximum files that are opened to find the kind of an export."""
 
 _HEARTH = re.compile(r'\s*\{.*?"format"\s*:\s*"hearth', re.DOTALL)
 _DCE = re.compile(
@@ -29,10 +28,7 @@ _OTHER_ARCHIVES = ".7z", ".rar", ".tar", ".gz", ".tgz", ".xz", ".zst", ".bz2", "
 
 
 def detect_export_format(archive: ImportArchive) -> ExportFormat:
-    """Return the kind of an export.
-
-    Raises `ImportSourceError` with the remedy for anything else.
-    """
+    """Detect an export's format. Raises `ImportSourceError` with a remedy if it is unsupported."""
     json_files = [entry for entry in archive.entries if entry.name.lower().endswith(".json")]
     top = [file for file in json_files if file.folder == archive.root]
     if archive.find("channels.json") or archive.find("users.json") or archive.find("groups.json"):
@@ -68,12 +64,12 @@ def read_prefix(archive: ImportArchive, entry: ArchiveEntry) -> str:
 
 
 def is_dce(prefix: str) -> bool:
-    """Return whether a file that starts so is a JSON file of DiscordChatExporter."""
+    """Return whether this prefix belongs to a DiscordChatExporter JSON file."""
     return bool(_DCE.match(prefix))
 
 
 def is_dce_but_not_json(prefix: str) -> bool:
-    """Return whether a file that starts so is in DiscordChatExporter's HTML, CSV or plain text."""
+    """Return whether this prefix belongs to a DiscordChatExporter HTML, CSV or text file."""
     return bool(_DCE_NOT_JSON.match(prefix))
 
 

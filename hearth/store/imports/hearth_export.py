@@ -1,4 +1,4 @@
-"""Reads a community export from another Hearth. `docs/operate/export.md` describes the format."""
+"""Reads a guild export from another Hearth. `docs/operate/export.md` describes the format."""
 
 import asyncio
 from collections.abc import AsyncIterator, Iterator
@@ -27,13 +27,13 @@ from hearth.store.imports.archive import ImportArchive, iterate_in_thread
 from hearth.store.imports.entries import ArchiveEntry
 
 PAGE_SIZE = 200
-"""Maximum objects of a page."""
+"""Maximum number of objects of a page."""
 
 PAGE_BYTES = 1 << 20
 """Size of JSON after which a page ends."""
 
 MAX_JSON_BYTES = 16 << 20
-"""Maximum size of a line, and of the file with the community."""
+"""Maximum size of a line, and of the file with the guild."""
 
 _DECODE_ERRORS = (msgspec.DecodeError, UnicodeError, RecursionError)
 
@@ -55,7 +55,7 @@ _decode_files = msgspec.json.Decoder(_WithFiles, strict=False).decode
 
 
 class HearthExportSource:
-    """Implements the `Source` port. It closes the archive."""
+    """Implements `ImportSource`, and takes ownership of the archive."""
 
     def __init__(self, archive: ImportArchive) -> None:
         self._archive = archive

@@ -1,7 +1,7 @@
-"""The import folder on this machine's disk, with the uploads that fill it.
+"""The on-disk import folder, and resumable uploads into it.
 
 An upload is two files in `.uploads/`: `KEY.json` with its name and size, and `KEY.part` with the
-bytes so far. The length of the part is the whole state, so an upload goes on after any crash.
+bytes so far. The part's length is the only progress state, so uploads survive any crash.
 """
 
 import asyncio
@@ -39,7 +39,7 @@ IMPORT_FOLDER_NAME = "imports"
 """The name of the import folder in the data directory."""
 
 UPLOAD_TTL_S = 7 * 24 * 3600
-"""Time without a piece after which an unfinished upload is deleted."""
+"""Idle time after which an unfinished upload is deleted."""
 
 _MAX_NAME_BYTES = 200
 """Maximum length of an uploaded file's name. File systems take 255 bytes."""
@@ -53,7 +53,7 @@ class _Upload(Struct):
 
 
 class DiskImportFolder:
-    """The folder `imports/` of the data directory. Backups leave it out."""
+    """The `imports/` folder in the data directory. Backups exclude it."""
 
     def __init__(
         self, data: Path, *, wall: Callable[[], float], reserve_bytes: int = 0, shared: bool = True
@@ -65,27 +65,24 @@ class DiskImportFolder:
         self.path, self.shared = str(self._folder), shared
 
     def available_bytes(self) -> int:
-        """Return how many bytes still fit on the disk."""
+        """Return the available disk space."""
         free = free_bytes(self._folder if self._folder.exists() else self._data)
         return max(0, free - self._reserve_bytes)
 
     async def list(self) -> list[ImportFile]:
-        """Return the exports and the unfinished uploads, the newest first."""
+        """Return the exports and the unfinished uploads, newest first."""
         found = await asyncio.to_thread(lambda: [*self._list_exports(), *self._list_uploads()])
         return sorted(found, key=lambda each: -each.changed_at_ms)
 
     async def begin_upload(self, name: str, size: int, fingerprint: str) -> ImportFile:
-        """Return the upload of this file: a new one, or the earlier one.
-
-        Raises `UploadSpaceError`.
-        """
+        """Start or resume uploading a file. Raises `UploadSpaceError`."""
         key = hashlib.sha256(f"{name}\0{size}\0{fingerprint}".encode()).hexdigest()[:32]
         return await asyncio.to_thread(
             self._run_locked, self._begin, key, _sanitize_filename(name), size
         )
 
     async def append(self, upload: str, offset: int, data: bytes, *, deflated: bool) -> ImportFile:
-        """Store a piece if it is the next one.
+        """Store a chunk if it is the next one.
 
         Raises `UnknownUploadError`, `InvalidChunkError` and `UploadSpaceError`.
         """
@@ -98,10 +95,7 @@ class DiskImportFolder:
         return await asyncio.to_thread(self._delete, name)
 
     async def detect_format(self, path: str) -> str:
-        """Return "dce", "slack" or "hearth" by the content of an export.
-
-        Raises `ImportSourceError`.
-        """
+        """Detect an export's format: "dce", "slack" or "hearth". Raises `ImportSourceError`."""
         archive, kind = await self.open(path)
         archive.close()
         return kind
@@ -272,7 +266,7 @@ class DiskImportFolder:
 
 
 def _sanitize_filename(name: str) -> str:
-    """Return a name that stays in the folder, and that every file system takes."""
+    """Return a portable file name that cannot escape the folder."""
     name = re.sub(r'[\\/:*?"<>|\ufffd]', "_", printable_filename(name)).strip(". ")
     stem, extension = os.path.splitext(name)
     stem = stem.encode()[:_MAX_NAME_BYTES].decode(errors="ignore")

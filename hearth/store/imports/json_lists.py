@@ -1,9 +1,9 @@
-"""Reads the items of a long JSON list piece by piece, as far as they are whole.
+"""Streams the items of a large JSON array, tolerating damage.
 
-Exports are indented, and a line break cannot stand within a JSON string. The indentation therefore
-shows where items end, and `msgspec` decodes many of them at once. After a damaged item, it shows
-where the next one starts. In files without indentation, the end of an item is guessed, and decoding
-proves the guess. They are read up to the first damage.
+Exports are indented, and JSON strings cannot contain raw newlines. Indentation therefore marks
+where items end, so `msgspec` can decode many at once, and where to resume after a damaged item. In
+unindented files, item ends are guessed and confirmed by decoding, and reading stops at the first
+damage.
 """
 
 import json
@@ -19,16 +19,16 @@ from hearth.core.imports.ports import FileUnavailableError
 from hearth.store.imports.text_decoding import TextDecoder
 
 MAX_VALUE_CHARS = 8 << 20
-"""Maximum characters of one item, such as a message with all people who reacted to it."""
+"""Maximum length of one item, such as a message with all users who reacted to it."""
 
 _MAX_MEMBERS = 50
-"""Maximum members of an object on each side of its long list."""
+"""Maximum number of object members before or after the array."""
 
 _PAGE_SIZE = 200
-"""Maximum items per page, if they are read one by one."""
+"""Maximum number of items per page, if they are read one by one."""
 
 _MAX_GUESSES, _TAIL_CHARS = 8, 16 << 10
-"""Ends of objects that are tried in a file without indentation, and the text that has them."""
+"""How many item ends to try in an unindented file, and how much trailing text to search."""
 
 _BETWEEN_OBJECTS = re.compile(r"\}\s*,\s*\{")
 _SPACE = re.compile(r"\s*")
@@ -42,16 +42,16 @@ class _MalformedJsonError(Exception):
 
 
 class JsonListReader(Generic[T]):
-    """A file that is a list of `item`s, or an object with such a list."""
+    """Reads a JSON array of `item`s, or an object that contains one."""
 
     def __init__(self, chunks: Iterator[bytes], item: type[T]) -> None:
         self.text = TextDecoder(chunks)
         self.truncated = False
-        """Whether the list ends too early. Known after the last page."""
+        """Whether the array ends prematurely. Valid after the last page."""
         self.members: dict[str, Any] = {}
-        """The other members of the object. Those behind the list are known after the last page."""
+        """The object's other members. Those after the array are set after the last page."""
         self.skipped = 0
-        """The number of items that were damaged, too large or of another form."""
+        """The number of items that were damaged, too large or of the wrong shape."""
         self._decode: Callable[[str | bytes], list[T]] = _decoder(item).decode
         self._chunks = iter(self.text)
         self._buffer, self._position = "", 0
@@ -59,7 +59,7 @@ class JsonListReader(Generic[T]):
         """The line break and the spaces before each item, if the file is indented."""
 
     def read_header(self, name: str) -> dict[str, Any] | None:
-        """Return the members of the object before its list `name`, or None for another form."""
+        """Return the object's members before the array `name`, or None if the shape differs."""
         return self.members if self._skip("{") and self._read_members(name) else None
 
     def pages(self) -> Iterator[list[T]]:
@@ -77,7 +77,7 @@ class JsonListReader(Generic[T]):
         if self._skip(","):
             self._read_members(None)
         self._skip("}")
-        # Further text can hold further items. Reading to the end also lets a zip check its sum.
+        # Trailing text may hold more items. Reading to the end also verifies the zip's CRC.
         if self._peek():
             self.truncated = True
 
@@ -97,7 +97,7 @@ class JsonListReader(Generic[T]):
         return False
 
     def _decode_batch(self) -> list[T]:
-        """Return the whole items in the buffer, or nothing if one of them is unusual."""
+        """Decode all complete items in the buffer, or return none if any is irregular."""
         for end in self._find_indented_end() if self._indent else self._guess_ends():
             with suppress(msgspec.DecodeError, RecursionError):
                 items = self._decode(f"[{self._buffer[self._position : end]}]")
@@ -114,7 +114,7 @@ class JsonListReader(Generic[T]):
         return [end + len(closing)]
 
     def _guess_ends(self) -> list[int]:
-        """Return the last places between two objects. Some lie within an item or a text."""
+        """Return the last few apparent object boundaries. Some may be inside an item or string."""
         if len(self._buffer) - self._position < _TAIL_CHARS:
             self._read_more(_TAIL_CHARS)
         start = max(self._position, len(self._buffer) - _TAIL_CHARS)
@@ -122,7 +122,7 @@ class JsonListReader(Generic[T]):
         return ends[::-1][:_MAX_GUESSES]
 
     def _decode_individually(self) -> list[T]:
-        """Return the next items. Each is mended if that is possible, and else skipped."""
+        """Decode the next items one by one, repairing or skipping invalid ones."""
         items: list[T] = []
         for _ in range(_PAGE_SIZE):
             if self._peek() in ("]", ""):
@@ -153,7 +153,7 @@ class JsonListReader(Generic[T]):
                     return value
 
     def _find_next_item(self) -> bool:
-        """Go to the next item, and return whether there is one. If not, the list counts as torn."""
+        """Advance to the next item. If there is none, return False; the array is truncated."""
         opening = self._indent + "{"
         while self._indent:
             if (start := self._buffer.find(opening, self._position)) >= 0:
@@ -181,7 +181,7 @@ class JsonListReader(Generic[T]):
                 return self._buffer[self._position : self._position + 1]
 
     def _skip(self, char: str) -> bool:
-        """Pass `char` and the spaces before it, if it comes next."""
+        """Consume `char` and any preceding whitespace, if it comes next."""
         found = self._peek() == char
         self._position += found
         if found and char == ":":
@@ -189,7 +189,7 @@ class JsonListReader(Generic[T]):
         return found
 
     def _grow(self) -> bool:
-        """Double the text that waits. Return False at the limit and at the end of the file."""
+        """Double the buffered text. Return False at the size limit or the end of the file."""
         buffered = len(self._buffer) - self._position
         return buffered < MAX_VALUE_CHARS and self._read_more(
             min(buffered, MAX_VALUE_CHARS - buffered)
@@ -217,5 +217,5 @@ def _decoder(item: Any) -> msgspec.json.Decoder[list[Any]]:
 
 
 def _encode(value: Any) -> bytes:
-    """Return a value as JSON. Half of a surrogate pair becomes a question mark."""
+    """Encode a value as JSON. Lone surrogates become question marks."""
     return json.dumps(value, ensure_ascii=False).encode(errors="replace")

@@ -1,4 +1,4 @@
-"""Joins the files of one channel into one ascending sequence of messages without doubles."""
+"""Merges a channel's files into one sorted, deduplicated message stream."""
 
 import heapq
 from collections.abc import Callable, Iterable, Iterator

@@ -1,4 +1,4 @@
-"""Turns the bytes of an export's file into text, whichever editor has saved it last."""
+"""Decodes export files to text, whichever encoding they were last saved in."""
 
 import codecs
 from collections.abc import Iterator
@@ -17,7 +17,7 @@ _BOM_ENCODINGS = (
 
 
 class TextDecoder:
-    """The text of a file in pieces: UTF-8, UTF-16 or UTF-32, with or without a byte order mark."""
+    """Incrementally decodes UTF-8, UTF-16 or UTF-32, with or without a byte order mark."""
 
     def __init__(self, chunks: Iterator[bytes]) -> None:
         self._chunks = chunks
@@ -45,7 +45,7 @@ class TextDecoder:
 
 
 def _detect_decoder(start: bytes) -> codecs.IncrementalDecoder:
-    """Return the decoder for a file that starts so. JSON starts with a character of ASCII."""
+    """Pick a decoder from a file's first bytes. JSON always starts with an ASCII character."""
     wide = next((name for mark, name in _BOM_ENCODINGS if start.startswith(mark)), None)
     if not wide and start[:2].count(0) == 1:
         wide = "utf-16-le" if start[0] else "utf-16-be"

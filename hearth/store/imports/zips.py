@@ -26,7 +26,7 @@ from hearth.store.imports.entries import (
 from hearth.store.imports.folders import open_regular_file
 
 MAX_RATIO = 300
-"""Maximum unpacked bytes per byte of the zip. Real exports reach about 50, zip bombs 1,000."""
+"""Maximum compression ratio. Real exports reach about 50, and zip bombs 1,000."""
 
 _FREE_BYTES = 64 << 20
 """Unpacked bytes that any zip may have, however small it is."""
@@ -46,10 +46,10 @@ _ZIPFILE_ERRORS = (
 """The exceptions that `zipfile` raises for malformed input."""
 
 _LOCAL = Layout("<4s2x2H4x3I2H")
-"""Header before a file: mark, flags, method, CRC, packed size, size, lengths of name and extra."""
+"""Local file header: signature, flags, method, CRC, both sizes, and name and extra lengths."""
 _END = Layout("<4s8x2I2x")
 _END_64 = Layout("<4s36x2Q")
-"""Last record of a zip: mark, size and offset of the directory."""
+"""End of central directory record: signature, directory size and directory offset."""
 _LOCATOR_BYTES = 20
 _EXTRA = Layout("<2H")
 
@@ -73,7 +73,7 @@ class _Packed(ArchiveEntry, frozen=True, gc=False):
 
 
 class ZipContainer:
-    """A zip file. If its end is missing, the files before the tear can still be read."""
+    """A zip file. If it is truncated, the files before the cut can still be read."""
 
     def __init__(self, path: Path) -> None:
         self._name = printable_filename(path.name)
@@ -83,14 +83,14 @@ class ZipContainer:
         self._zipfile: ZipFile | None = None
 
     def entries(self) -> Iterator[ArchiveEntry | ImportLoss]:
-        """Yield each plain file, and a loss for anything else. Raises `ImportSourceError`."""
+        """Yield each regular file, and a loss for anything else. Raises `ImportSourceError`."""
         self._zipfile = self._open_intact()
         size = packed = 0
         try:
             for found in self._listed(self._zipfile) if self._zipfile else self._scanned():
                 if isinstance(found, _Packed):
                     size, packed = size + found.size, packed + found.packed
-                    # More packed bytes than the zip has: its files overlap.
+                    # More compressed bytes than the zip holds means that entries overlap.
                     if size > self._most_bytes or packed > self._size:
                         raise ImportSourceError("zip_too_dense", self._name)
                 if found is not None:
@@ -99,10 +99,7 @@ class ZipContainer:
             yield ImportLoss(reason="zip_torn", subject=self._name)
 
     def read(self, entry: ArchiveEntry) -> Iterator[bytes]:
-        """Yield the content as far as it is whole.
-
-        Then raise `FileUnavailableError` if more is missing.
-        """
+        """Yield a file's intact part, then raise `FileUnavailableError` if it is truncated."""
         assert isinstance(entry, _Packed)
         position = 0
         if self._zipfile and entry.info:
@@ -150,7 +147,7 @@ class ZipContainer:
             yield piece
 
     def _directory(self) -> tuple[int, int] | None:
-        """Return where the directory starts and ends, or None if the zip has lost it."""
+        """Return the central directory's start and end offsets, or None if it is missing."""
         tail = max(0, self._size - _END.size - 0xFFFF)
         found = self._at(tail, self._size - tail).rfind(_END_MARK)
         end = tail + found
@@ -161,7 +158,7 @@ class ZipContainer:
         if wide.startswith(_END_64_MARK):
             end -= _LOCATOR_BYTES + _END_64.size
             _, size, start = _END_64.unpack(wide)
-        # The last file of a torn zip can be a zip itself. Its offsets do not add up.
+        # The last file in a truncated zip may itself be a zip, whose offsets will not add up.
         return (start, end) if start + size == end else None
 
     def _open_intact(self) -> ZipFile | None:
@@ -229,7 +226,7 @@ class ZipContainer:
         return size, packed, int.from_bytes(sizes[:4], "little")
 
     def _next_header(self, at: int) -> int:
-        """Return the offset behind the sizes that follow a file. They have one of four lengths."""
+        """Return the offset after a file's data descriptor, which has one of four lengths."""
         marks = MARK, _CENTRAL_MARK
         ends = (at + length for length in (16, 24, 12, 20))
         return next((end for end in ends if self._at(end, 4) in marks), self._size)
@@ -259,7 +256,7 @@ class ZipContainer:
 
 
 def _inflated(pieces: Iterator[bytes]) -> Iterator[tuple[bytes, int | None]]:
-    """Yield unpacked pieces. The last one of a whole file comes with the file's packed size."""
+    """Yield decompressed chunks. The last chunk of an intact file carries its compressed size."""
     stream, taken = zlib.decompressobj(-zlib.MAX_WBITS), 0
     for packed in pieces:
         taken += len(packed)
@@ -286,14 +283,14 @@ def _extra(data: bytes) -> dict[int, bytes]:
 
 
 def _widened(extra: dict[int, bytes], *numbers: int) -> list[int]:
-    """Return the numbers of a header, with those of more than 32 bits from its extra field."""
+    """Return header values, substituting ZIP64 values from the extra field."""
     data = extra.get(_EXTRA_64, b"")
     wide = (int.from_bytes(data[at : at + 8], "little") for at in range(0, len(data), 8))
     return [next(wide, number) if number == _IN_EXTRA else number for number in numbers]
 
 
 def _name(raw: bytes, extra: dict[int, bytes]) -> str:
-    """Return a file's name. Many programs write UTF-8 and do not say so."""
+    """Decode a file name. Many tools write UTF-8 without setting the flag."""
     try:
         return (extra.get(_EXTRA_UNICODE, b"")[5:] or raw).decode()
     except UnicodeDecodeError:

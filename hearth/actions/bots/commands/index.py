@@ -1,4 +1,4 @@
-"""The lists of commands from which clients build their pickers and menus."""
+"""The command index, from which clients build their command pickers and context menus."""
 
 import hashlib
 from collections.abc import Sequence
@@ -40,7 +40,7 @@ RATE = Rate(20, per=10)
 async def get_guild_command_index(
     scope: GuildScope, query: CommandIndexQuery
 ) -> CommandIndexObject:
-    """Return the commands of all bots in a guild, with the overwrites that concern the caller."""
+    """List the commands of all bots in a guild, with the overwrites that affect the caller."""
     metadata = scope.runtime.metadata
     sets = await metadata.list_command_sets(scope.guild.id)
     stored = await metadata.list_command_permissions(scope.guild.id) if sets else []
@@ -60,7 +60,7 @@ async def get_guild_command_index(
 
 @operation("GET", "/channels/{channel_id}/application-command-index", rate=RATE)
 async def get_dm_command_index(scope: ChannelScope, query: CommandIndexQuery) -> CommandIndexObject:
-    """Return the commands of the bot in a DM. Other private channels have none."""
+    """List the bot's commands in a DM. Group DMs have none."""
     if scope.snapshot.guild is not None:
         raise ApiError(WRONG_CHANNEL_TYPE)
     runtime = scope.runtime
@@ -117,14 +117,14 @@ async def _build_index(
 async def _render_commands(
     runtime: Runtime, commands: CommandSet, locale: str, *, in_dm: bool
 ) -> bytes:
-    """Return the commands that are offered in guilds or in DMs: JSON objects with commas."""
+    """Return the commands available in guilds or in DMs, as comma-separated JSON objects."""
     key = commands, locale, in_dm
     rendered = runtime.command_lists.get(key)
     if rendered is None:
         stored = await runtime.metadata.list_commands(commands.application_id, commands.guild_id)
         offered = filter(is_available_in_dms if in_dm else is_available_in_guilds, stored)
         rendered = encode([_index_entry(each, locale) for each in offered])[1:-1]
-        # After a change during the read, the key would name other commands.
+        # If the commands changed during the read, they no longer match the cache key.
         if len(stored) == commands.count and max(c.version for c in stored) == commands.version:
             runtime.command_lists.put(key, rendered)
     return rendered

@@ -1,4 +1,4 @@
-"""Checks a command that a person wants to run, before its bot hears of it."""
+"""Validates a command invocation before it is sent to the bot."""
 
 from collections.abc import Iterator
 
@@ -28,11 +28,11 @@ _USER_OPTION_TYPES = OptionType.USER, OptionType.MENTIONABLE
 
 
 class Invocation(Struct, kw_only=True):
-    """A command that the caller may run, with its checked options.
+    """An authorized command invocation with validated options.
 
-    `name` includes the subcommands. `users`, `roles` and `channels` are the IDs in the options and
-    the target of a user command; the users are loaded. Each argument in `files` has the number of a
-    file in the request, which the caller checks and replaces with the file's ID.
+    `name` includes subcommands. `users`, `roles` and `channels` hold the IDs from the options and
+    the target of a user command; the users are already loaded. Each argument in `files` holds an
+    upload index, which the caller must validate and replace with the attachment ID.
     """
 
     command: ApplicationCommand
@@ -47,17 +47,18 @@ class Invocation(Struct, kw_only=True):
 async def validate_invocation(
     scope: ChannelScope, application: Application, data: CommandInput, *, autocomplete: bool = False
 ) -> Invocation:
-    """Return a command as the caller may run it here. `autocomplete` is for autocomplete.
+    """Authorize a command invocation or autocomplete request, and validate its options.
 
-    Raises 10063 for a command that is not offered here, 50013 if the caller may not use it, and
-    50035 for an old version or wrong options. The caller checks the target of a message command.
+    Raises 10063 if the command is not available in this channel, 50013 if the user may not run it,
+    and 50035 for an outdated version or invalid options. The target of a message command is not
+    checked.
     """
     metadata, guild = scope.runtime.metadata, scope.snapshot.guild
     command = await metadata.get_command(data.id)
     stored = (
         [] if guild is None else await metadata.list_command_permissions(guild.id, application.id)
     )
-    scope.authorize()  # The caller's roles can have changed during the reads.
+    scope.authorize()  # The caller's roles may have changed during the reads.
     if command is None or command.application_id != application.id:
         raise ApiError(UNKNOWN_APPLICATION_COMMAND)
     _check_access(scope, application, command, stored)
@@ -126,7 +127,7 @@ def _target_problems(
 def _resolve_argument(
     scope: ChannelScope, invocation: Invocation, argument: IdArgument
 ) -> str | None:
-    """Note the thing that an argument names. Return a message if the caller cannot name it."""
+    """Add an argument's target to the invocation. Return an error message if it is invalid."""
     kind, id = argument.option.type, argument.id
     if kind == OptionType.ATTACHMENT:
         invocation.files.append(argument)

@@ -1,4 +1,4 @@
-"""Limits the commands of an application in a guild by role, member and channel."""
+"""Command permissions: restricts a guild's commands by role, member and channel."""
 
 from collections.abc import Iterator, Sequence
 
@@ -41,7 +41,7 @@ OAUTH_SCOPE = "applications.commands.permissions.update"
 
 
 class CommandManagerScope(GuildScope):
-    """For people who may limit commands. Bots never may."""
+    """A guild scope for editing command permissions, which bots may never do."""
 
     def authorize(self) -> None:
         super().authorize()
@@ -53,7 +53,7 @@ class CommandManagerScope(GuildScope):
 async def list_guild_application_command_permissions(
     scope: GuildScope, application_id: int
 ) -> list[CommandPermissionsObject]:
-    """Return the overwrites of an application's commands, to its bot or with MANAGE_GUILD."""
+    """List an application's command overwrites. Requires MANAGE_GUILD, except for its bot."""
     await _get_application(scope, application_id)
     return [permissions_object(entry) for entry in await _load_permissions(scope, application_id)]
 
@@ -62,7 +62,7 @@ async def list_guild_application_command_permissions(
 async def get_guild_application_command_permissions(
     scope: GuildScope, application_id: int, command_id: int
 ) -> CommandPermissionsObject:
-    """Return the overwrites of a command. The application's ID stands for all its commands."""
+    """Get a command's overwrites. Pass the application ID for the application-wide ones."""
     await _get_application(scope, application_id)
     for entry in await _load_permissions(scope, application_id):
         if entry.id == command_id:
@@ -156,7 +156,7 @@ async def _load_permissions(scope: GuildScope, application_id: int) -> list[Comm
 
 
 def _target_exists(snapshot: Snapshot, overwrite: CommandOverwrite) -> bool:
-    """Return whether an overwrite's role or channel exists. One for a user outlasts leaving."""
+    """Return whether an overwrite's target exists. User overwrites survive leaving the guild."""
     if overwrite.type == TargetType.ROLE:
         return overwrite.id in snapshot.roles
     if overwrite.type == TargetType.CHANNEL:
@@ -170,7 +170,7 @@ def _require_command_access(
     command: ApplicationCommand | None,
     stored: list[CommandPermissions],
 ) -> None:
-    """Raise 50013 unless the caller may use the command, so that nobody lifts their own limit."""
+    """Raise 50013 unless the caller can use the command, so no one lifts their own restriction."""
     app_overwrites = overwrites_for(application_id, stored)
     command_overwrites = overwrites_for(command.id if command else 0, stored)
     needs = None if command is None else command.default_member_permissions
@@ -216,5 +216,5 @@ async def _commit(
             audit=[audit],
             events=[CommandIndexUpdate(), CommandPermissionsUpdate(application.bot_id, after)],
         )
-    except ConflictError:  # Global commands are deleted under the lock of another home.
+    except ConflictError:  # Global commands are deleted under another aggregate's lock.
         raise ApiError(UNKNOWN_APPLICATION_COMMAND) from None

@@ -1,4 +1,4 @@
-"""Registers the commands of applications, globally and in guilds."""
+"""Registers global and guild application commands."""
 
 import asyncio
 from collections import Counter
@@ -47,11 +47,11 @@ from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import GuildScope, Params
 
 CREATE_RATE = Rate(200, per=86_400)
-"""Maximum new commands of an application a day: globally, and again in each guild."""
+"""Daily limit on new commands per application, counted separately for each guild and globally."""
 
 BULK_RATE = Rate(10, per=10)
 MAX_BULK_BYTES = 8 << 20
-"""Maximum size of a request with all commands and their translations, in bytes."""
+"""Maximum body size of a bulk overwrite, including localizations."""
 
 OAUTH_SCOPE = "applications.commands.update"
 GLOBAL_PATH = "/applications/{application_id}/commands"
@@ -60,7 +60,7 @@ COMMAND_SUFFIX = "/{command_id}"
 
 
 class GuildApplicationScope(ApplicationScope):
-    """For the bot and the owner of an application that was added to the guild `guild_id`."""
+    """Admits the bot and the owner of an application that is installed in `guild_id`."""
 
     has_snapshot = True
 
@@ -109,7 +109,7 @@ async def create_application_command(
 async def bulk_set_application_commands(
     scope: ApplicationScope, application_id: int, body: CommandList | None
 ) -> list[CommandObject]:
-    """Replace all global commands. Commands that stay keep their IDs and permissions."""
+    """Replace all global commands. Existing commands keep their IDs and permissions."""
     return await _overwrite(scope, body or ())
 
 
@@ -117,7 +117,7 @@ async def bulk_set_application_commands(
 async def update_application_command(
     scope: ApplicationScope, application_id: int, command_id: int, body: CommandPatch
 ) -> CommandObject:
-    """Change a global command."""
+    """Update a global command."""
     return await _update(scope, command_id, body)
 
 
@@ -129,7 +129,7 @@ async def delete_application_command(
     await _commit(scope, [], [await _get_command(scope, command_id)])
 
 
-# Commands of one guild
+# Guild commands
 
 
 @operation("GET", GUILD_PATH, oauth=OAUTH_SCOPE)
@@ -144,7 +144,7 @@ async def list_guild_application_commands(
 async def get_guild_application_command(
     scope: GuildApplicationScope, application_id: int, command_id: int
 ) -> CommandObject:
-    """Return a command of a guild."""
+    """Return a guild command."""
     return command_object(await _get_command(scope, command_id))
 
 
@@ -162,7 +162,7 @@ async def create_guild_application_command(
 async def bulk_set_guild_application_commands(
     scope: GuildApplicationScope, application_id: int, body: CommandList | None
 ) -> list[CommandObject]:
-    """Replace all commands in a guild. Commands that stay keep their IDs and permissions."""
+    """Replace all guild commands. Existing commands keep their IDs and permissions."""
     return await _overwrite(scope, body or ())
 
 
@@ -170,7 +170,7 @@ async def bulk_set_guild_application_commands(
 async def update_guild_application_command(
     scope: GuildApplicationScope, application_id: int, command_id: int, body: CommandPatch
 ) -> CommandObject:
-    """Change a command of a guild."""
+    """Update a guild command."""
     return await _update(scope, command_id, body)
 
 
@@ -178,17 +178,17 @@ async def update_guild_application_command(
 async def delete_guild_application_command(
     scope: GuildApplicationScope, application_id: int, command_id: int
 ) -> None:
-    """Delete a command of a guild, and its permissions."""
+    """Delete a guild command and its permissions."""
     await _commit(scope, [], [await _get_command(scope, command_id)])
 
 
 @operation(name="announce_commands")
 async def announce_commands(scope: GuildScope) -> None:
-    """Tell the people in a guild that the global commands of one of its bots changed."""
+    """Notify a guild's members that one of its bots changed its global commands."""
     scope.publish([CommandIndexUpdate()])
 
 
-# Steps of both
+# Shared helpers
 
 
 def _guild_id(scope: ApplicationScope) -> int | None:
@@ -245,7 +245,7 @@ async def _overwrite(
         problems += islice(command_problems(commands[-1], (index,)), MAX_PROBLEMS)
         if len(problems) >= MAX_PROBLEMS:
             break
-        # Commands in all languages take milliseconds each, so other requests get a turn.
+        # A fully localized command takes milliseconds to validate, so yield to the event loop.
         await asyncio.sleep(0)
     _raise_problems(problems)
     _check_limits(scope, commands, new=matches.count(None))
@@ -269,7 +269,7 @@ async def _update(scope: ApplicationScope, command_id: int, body: CommandPatch) 
 def _build_command(
     scope: ApplicationScope, form: CommandCreate, before: ApplicationCommand | None
 ) -> ApplicationCommand:
-    """Return the command that a form describes whole. It keeps the ID of the one it replaces."""
+    """Build a command from a complete form, reusing the ID of the command it replaces."""
     id = scope.runtime.make_id() if before is None else before.id
     empty = ApplicationCommand(
         id=id,
@@ -310,7 +310,7 @@ def _raise_problems(problems: Iterable[FormProblem]) -> None:
 def _check_limits(
     scope: ApplicationScope, commands: Sequence[ApplicationCommand], *, new: int
 ) -> None:
-    """Raise 30032 if these commands are too many, and 30034 if too many are new today."""
+    """Raise 30032 if there are too many commands, or 30034 if too many were created today."""
     for kind, count in Counter(command.type for command in commands).items():
         if count > MAX_COMMANDS_BY_TYPE[kind]:
             raise ApiError(MAX_COMMANDS)
@@ -328,17 +328,17 @@ async def _commit(
     save: Sequence[ApplicationCommand],
     delete: Sequence[ApplicationCommand],
 ) -> None:
-    """Store a change and tell the guilds that it concerns. Most starts of a bot change nothing."""
+    """Save changes and notify the affected guilds. A bot's startup sync usually changes nothing."""
     if not save and not delete:
         return
     runtime, application = scope.runtime, scope.application
     try:
         events = [CommandIndexUpdate()] if scope.has_snapshot else []
         await runtime.commit(scope.aggregate, [], delete, events, store_only=save)
-    except ConflictError:  # An application is deleted under the lock of its owner's home.
+    except ConflictError:  # Applications are deleted under the owner's aggregate lock.
         raise ApiError(UNKNOWN_APPLICATION) from None
     if scope.has_snapshot:
         return
     for guild_id in await runtime.metadata.list_installed_guild_ids(application):
-        with suppress(ApiError):  # The guild was deleted meanwhile.
+        with suppress(ApiError):  # The guild was deleted in the meantime.
             await dispatch(runtime, OPERATIONS["announce_commands"], SYSTEM, {"guild_id": guild_id})

@@ -1,4 +1,4 @@
-"""The first answer of a bot to an interaction (Discord reference, "Receiving and responding")."""
+"""A bot's initial response to an interaction (Discord reference, "Receiving and responding")."""
 
 from msgspec import UNSET
 from msgspec.structs import replace
@@ -55,7 +55,7 @@ _UPDATE_TYPES = CallbackType.DEFERRED_UPDATE, CallbackType.UPDATE
 
 
 class CallbackScope(InteractionTokenScope):
-    """For callers with the token of an interaction that waits for its first answer."""
+    """Admits the token of an interaction that has not been acknowledged yet."""
 
     token_param, id_param, invalid_token_error = (
         "interaction_token",
@@ -73,7 +73,7 @@ class CallbackScope(InteractionTokenScope):
 async def create_interaction_response(
     scope: CallbackScope, body: Callback, query: CallbackQuery
 ) -> CallbackObject | None:
-    """Answer an interaction, once and within 3 seconds. After a refusal, the bot can try again."""
+    """Respond to an interaction, once and within 3 seconds. A rejected response can be retried."""
     runtime, pending = scope.runtime, await _get_pending(scope)
     info = pending.interaction.info
     _validate_callback_type(info, get_type_tag(body))
@@ -106,12 +106,12 @@ async def create_interaction_response(
 
 @operation(name="note_refused_answer")
 async def record_rejected_callback(scope: CallbackScope) -> None:
-    """Remember that a callback was refused, which can happen in another process."""
+    """Record that a callback was rejected, possibly by another process."""
     (await _get_pending(scope)).rejected = True
 
 
 async def _get_pending(scope: CallbackScope) -> PendingInteraction:
-    """Return the interaction if it can still get its first answer."""
+    """Return the interaction if it can still be acknowledged."""
     interactions, id = scope.runtime.interactions, scope.claims.interaction_id
     pending = interactions.pending.get(id)
     if pending is None:
@@ -126,7 +126,6 @@ async def _get_pending(scope: CallbackScope) -> PendingInteraction:
 
 
 def _validate_callback_type(info: InteractionRecord, callback_type: int) -> None:
-    """Refuse a type of callback that does not fit the interaction."""
     allowed: list[int] = [CallbackType.CHOICES]
     if info.type != InteractionType.AUTOCOMPLETE:
         allowed = [*_NEW_MESSAGE_TYPES, *(_UPDATE_TYPES if info.source_id else ())]
@@ -140,7 +139,7 @@ def _validate_callback_type(info: InteractionRecord, callback_type: int) -> None
 async def _apply_callback(
     scope: CallbackScope, interaction: Interaction, body: Callback
 ) -> tuple[Interaction, MessageObject | None]:
-    """Post or edit what a callback asks for; return the answered interaction, and @original."""
+    """Apply a callback. Return the acknowledged interaction and its @original message."""
     updating = replace(interaction, message_id=interaction.info.source_id)
     match body:
         case MessageCallback():
@@ -158,7 +157,7 @@ async def _apply_callback(
                 scope, updating, message, body.data or WebhookEdit()
             )
         case DeferredUpdateCallback():
-            # The bot may have deleted the message before it answers.
+            # The bot may have deleted the message before responding.
             message = await find_message(scope, updating.message_id or 0, interaction.user_id)
             return updating, message and (await render_messages(scope, [message]))[0]
         case ModalCallback():
@@ -171,7 +170,7 @@ async def _apply_callback(
 def _build_user_events(
     scope: CallbackScope, pending: PendingInteraction, body: Callback
 ) -> list[Event]:
-    """Return the event with the choices or the modal of a callback. Messages have their own."""
+    """Return the autocomplete or modal event for a callback. Messages publish their own events."""
     interaction = pending.interaction
     if isinstance(body, AutocompleteCallback):
         choices = {"nonce": pending.nonce, "choices": body.data.choices or ()}

@@ -1,4 +1,4 @@
-"""People start interactions: they run commands, use components and submit modals."""
+"""Creates interactions when users run commands, use components or submit modals."""
 
 import secrets
 from collections.abc import Sequence
@@ -79,26 +79,26 @@ from hearth.runtime.scopes import HumanScope, MessageScope
 from hearth.runtime.state.interactions import PendingInteraction
 
 RATE = Rate(50, per=5)
-"""Maximum interactions of a person. Autocomplete sends one for nearly each key."""
+"""Per-user rate limit. Autocomplete sends an interaction for nearly every keystroke."""
 
 COMMAND_RATE = Rate(10, per=5)
-"""Maximum commands of a person in one guild or DM."""
+"""Per-user rate limit for commands in one guild or DM."""
 
 _REGIONAL_LOCALES = {"en": "en-US", "es": "es-ES", "pt": "pt-BR", "sv": "sv-SE", "zh": "zh-CN"}
-"""The locales of languages that bots know only with a region."""
+"""Default locales for languages that Discord supports only with a region."""
 
 
 class InteractionCreateScope(HumanScope):
-    """For a person whose request names the channel in its body."""
+    """Admits human users. The channel comes from the request body, not the path."""
 
     def require(self, needs: int) -> None:
-        """Accept files. `start_interaction` checks the permission for them in the channel."""
+        """Allow uploads. `start_interaction` checks the permission once the channel is known."""
 
 
 class _ValidatedInteraction(Struct, kw_only=True):
-    """A request that passed all checks: its `data` for the bot, and what its answers remember.
+    """A validated request: the `data` for the bot, and the metadata stored with its responses.
 
-    `message` has the component. The other fields are those of `InteractionRecord`.
+    `message` contains the component that was used. The remaining fields match `InteractionRecord`.
     """
 
     data: Json
@@ -112,7 +112,10 @@ class _ValidatedInteraction(Struct, kw_only=True):
 
 @operation("POST", "/interactions", rate=RATE, files=P.ATTACH_FILES)
 async def create_interaction(scope: InteractionCreateScope, body: AnyInteractionRequest) -> None:
-    """Run a command, use a component, ask for suggestions or submit a modal. Events follow."""
+    """Run a command, use a component, request autocomplete or submit a modal.
+
+    The result arrives as gateway events.
+    """
     params: dict[str, int | str] = {"channel_id": body.channel_id}
     start = OPERATIONS["start_interaction"]
     await dispatch(scope.runtime, start, scope.caller, params, body, uploads=scope.uploads)
@@ -120,7 +123,7 @@ async def create_interaction(scope: InteractionCreateScope, body: AnyInteraction
 
 @operation(name="start_interaction", rate=RATE)
 async def start_interaction(scope: MessageScope, body: AnyInteractionRequest) -> None:
-    """Check an interaction in the aggregate of its channel, and send it to the bot."""
+    """Validate an interaction in its channel's aggregate, and send it to the bot."""
     runtime = scope.runtime
     require_unlocked(scope)
     application = await _get_available_application(scope, body.application_id)
@@ -137,7 +140,7 @@ async def start_interaction(scope: MessageScope, body: AnyInteractionRequest) ->
         extra["message"] = await serialize_message_for_bot(scope, validated.message, application.id)
     await runtime.load_users(validated.resolved.users)
     offline = await _appears_offline(scope, application.bot_id)
-    scope.authorize()  # The caller can have lost the channel during the reads.
+    scope.authorize()  # The caller may have lost access during the reads.
     if resolved := resolved_object(scope, validated.resolved):
         validated.data["resolved"] = resolved
     record = InteractionRecord(
@@ -159,12 +162,12 @@ async def start_interaction(scope: MessageScope, body: AnyInteractionRequest) ->
 
 
 async def _appears_offline(scope: MessageScope, bot_id: int) -> bool:
-    """Return whether people see a bot as offline. It may be invisible or about to resume."""
+    """Return whether a bot appears offline. It may just be invisible or about to resume."""
     if bot_id in scope.snapshot.presences:
         return False
     try:
         return await get_presence(scope.runtime, bot_id) is None
-    except ApiError:  # The process with the bot's aggregate is away.
+    except ApiError:  # The process with the bot's aggregate is unreachable.
         return False
 
 
@@ -176,7 +179,7 @@ def _send_to_bot(
     json: bytes,
     nonce: str | int | None,
 ) -> PendingInteraction:
-    """Give an interaction to its bot, by the gateway or by HTTP, and wait for the answer."""
+    """Deliver an interaction over the gateway or HTTP, and start its response timeout."""
     runtime, answer_s = scope.runtime, scope.runtime.settings.answer_s
     interaction = Interaction(
         id=record.id,
@@ -245,7 +248,7 @@ async def _validate_command(
             )
     if isinstance(body, CommandRequest):
         if command.type == SLASH_COMMAND:
-            check_slow_mode(scope)  # Only an answer that everybody sees uses the turn.
+            check_slow_mode(scope)  # Only a public response counts against slowmode.
         scope.rate_limit("commands", COMMAND_RATE)
         if invocation.files:
             prepared, files = await _prepare_files(scope, body.data.attachments, P.ATTACH_FILES)
@@ -313,9 +316,10 @@ async def _validate_modal(scope: MessageScope, body: ModalRequest) -> _Validated
 
 
 def _modal_upload_permission(scope: MessageScope) -> int:
-    """Return ATTACH_FILES, or 0 if the caller has it apart from a read-only channel.
+    """Return the permission required for modal uploads: ATTACH_FILES, or 0 if it is waived.
 
-    Buttons that open a ticket or a report are usually in one. Only the bot gets the files.
+    It is waived if the caller lacks it only because the channel is read-only. Ticket and report
+    buttons usually live in such channels, and only the bot receives the files.
     """
     if scope.member is None:
         return P.ATTACH_FILES
@@ -335,7 +339,7 @@ def _to_resolved(submitted: ComponentInput, files: Sequence[Attachment] = ()) ->
 async def _prepare_files(
     scope: MessageScope, requests: list[AttachmentRequest] | None, needs: int
 ) -> tuple[PreparedFiles, dict[str, Attachment]]:
-    """Return the files of a request, also by their numbers. They belong to no message."""
+    """Prepare a request's files, which belong to no message, and index them by upload number."""
     if requests is None:
         numbers = (upload.number for upload in scope.uploads)
         requests = [AttachmentRequest(id=number) for number in numbers if number is not None]
@@ -351,7 +355,7 @@ async def _prepare_files(
 
 
 def _closest_locale(tag: str) -> str:
-    """Return the locale for a language tag such as "de-AT". Libraries know only some locales."""
+    """Map a language tag such as "de-AT" to a locale that bot libraries accept."""
     language = tag.partition("-")[0]
     found = (tag, language, _REGIONAL_LOCALES.get(language))
     return next((each for each in found if each in LOCALES), "en-US")

@@ -1,6 +1,7 @@
-"""Ephemeral messages: only one person gets them, and the message log never does.
+"""Ephemeral messages, which go to one user and are never written to the message log.
 
-History, search, unread counts and notifications all follow the log, so none of them can leak one.
+History, search, unread counts and notifications all derive from the log, so none of them can leak
+one.
 """
 
 from msgspec.structs import replace
@@ -32,7 +33,7 @@ _BATCH_SIZE = 500
 
 
 async def find_message(scope: ChannelScope, message_id: int, reader_id: int) -> Message | None:
-    """Return a message of the channel that a person sees: one of all, or an ephemeral one."""
+    """Return a regular message in the channel, or an ephemeral one addressed to `reader_id`."""
     runtime = scope.runtime
     record = runtime.log.get(scope.channel.id, message_id)
     if record is None and created_ms(message_id) > runtime.wall_ms() - EPHEMERAL_TTL_MS:
@@ -43,7 +44,7 @@ async def find_message(scope: ChannelScope, message_id: int, reader_id: int) -> 
 
 
 def get_cached_ephemeral(runtime: Runtime, message_id: int) -> Message:
-    """Return the present form of an ephemeral message that was found a moment ago."""
+    """Return the current version of an ephemeral message that was just loaded."""
     row = runtime.interactions.ephemeral.get(message_id)
     message = None if row is None else try_decode_message(row.record)
     if message is None:
@@ -54,7 +55,7 @@ def get_cached_ephemeral(runtime: Runtime, message_id: int) -> Message:
 async def send_ephemeral(
     scope: ChannelScope, interaction: Interaction, message: Message, before: Message | None = None
 ) -> MessageObject:
-    """Keep a new or edited message, and send it to the user; return it as the bot sees it."""
+    """Store a new or edited message and send it to the user. Return it serialized for the bot."""
     runtime, referenced = scope.runtime, get_referenced_message(scope, message)
     if before is None:
         await load_message_users(runtime, [message, referenced])
@@ -75,7 +76,7 @@ async def send_ephemeral(
 
 
 async def remove_ephemeral(scope: ChannelScope, interaction: Interaction, message: Message) -> None:
-    """Delete an ephemeral message with its files, and tell the user."""
+    """Delete an ephemeral message and its files, and notify the user."""
     scope.runtime.interactions.ephemeral.delete(_build_row(interaction, message))
     payload = MessageDelete(message.channel_id, message.id).data(scope.aggregate)
     scope.publish([EphemeralDelete(interaction.user_id, encode(payload))])

@@ -1,6 +1,6 @@
-"""Interactions by HTTP: signs them, sends them to an application's endpoint, and takes the answer.
+"""Delivers signed interactions to an application's HTTP endpoint, and applies the response.
 
-(Discord reference, "Interactions", "Configuring an interactions endpoint URL".)
+See the Discord reference, "Configuring an interactions endpoint URL".
 """
 
 import asyncio
@@ -33,14 +33,14 @@ from hearth.runtime.runtime import Runtime
 from hearth.runtime.state.interactions import PendingInteraction
 
 _DEFERRED_STATUSES = (202, 204)
-"""Statuses by which an endpoint says that it uses the callback route."""
+"""Status codes that mean the endpoint will respond through the callback route."""
 
 _BAD_SIGNATURE_STATUSES = (400, 401, 403)
-"""Statuses by which an endpoint refuses a wrong signature. hikari uses 400."""
+"""Status codes that count as rejecting an invalid signature. hikari uses 400."""
 
 
 async def verify_endpoint(runtime: Runtime, application: Application, url: str) -> None:
-    """Refuse an address unless it answers a PING, and refuses one with a wrong signature."""
+    """Verify that an endpoint answers a signed PING and rejects a forged one."""
     if runtime.interactions.endpoints is None:
         raise _invalid_endpoint_error(
             "This server sends no interactions by HTTP. Its operator can switch that on"
@@ -116,7 +116,7 @@ async def _post_signed(
     *,
     forged: bool = False,
 ) -> EndpointResponse:
-    """Send signed JSON. A `forged` signature is that of another text."""
+    """POST signed JSON. With `forged`, the signature is deliberately invalid."""
     assert runtime.interactions.endpoints is not None
     sign = _get_signer(runtime.settings.key, application.id, application.private_key or b"")
     timestamp = str(int(runtime.clock.wall()))
@@ -129,7 +129,7 @@ async def _post_signed(
 
 @lru_cache(256)
 def _get_signer(key: bytes, application_id: int, sealed: bytes) -> Callable[[bytes], bytes]:
-    # Imported here because few processes need it, and the import takes 90 ms.
+    # Imported lazily because few processes need it, and the import takes 90 ms.
     from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
     private_key = unseal(key, f"application {application_id}", sealed)

@@ -27,7 +27,7 @@ Json = dict[str, Any]
 
 
 class ResolvedData(Struct, kw_only=True):
-    """The things that the `data` of an interaction names by ID."""
+    """The objects that an interaction's `data` references by ID."""
 
     users: list[int] = []
     roles: list[int] = []
@@ -37,14 +37,14 @@ class ResolvedData(Struct, kw_only=True):
 
 
 def is_installed(snapshot: Snapshot, application_id: int) -> bool:
-    """Return whether an application is in a guild or in a private channel, and may answer."""
+    """Return whether an application is present in a guild or DM and allowed to respond."""
     if snapshot.is_stranded(application_id):
         return False
     return application_id in snapshot.members or application_id in snapshot.integrations
 
 
 def is_blocked_by_cap(scope: ChannelScope, application_id: int) -> bool:
-    """Return whether a bot is capped at a person who has no access to this channel."""
+    """Return whether the bot permission cap applies and the sponsor cannot access this channel."""
     snapshot = scope.snapshot
     sponsor_id = snapshot.sponsors().get(application_id)
     if sponsor_id is None:
@@ -57,7 +57,7 @@ def is_blocked_by_cap(scope: ChannelScope, application_id: int) -> bool:
 
 
 def app_permissions(scope: ChannelScope, application_id: int) -> int:
-    """Return a bot's permissions in the channel. If it is no member, those of @everyone count."""
+    """Return a bot's channel permissions, or those of @everyone if it is not a member."""
     member = scope.snapshot.members.get(application_id) or Member(
         guild_id=scope.aggregate.id, user_id=application_id, joined_at_ms=0
     )
@@ -67,7 +67,7 @@ def app_permissions(scope: ChannelScope, application_id: int) -> int:
 async def serialize_message_for_bot(
     scope: ChannelScope, message: Message, bot_id: int
 ) -> MessageObject:
-    """Return a message that a person hands to a bot: whole, but without the one it replies to."""
+    """Serialize a message with its full content, but without the message it replies to."""
     await load_message_users(scope.runtime, [message])
     attached = await scope.runtime.log.load_marks(message.channel_id, [message.id], bot_id)
     payload = render_message(scope, message, None, attached, full_content=True)
@@ -76,7 +76,7 @@ async def serialize_message_for_bot(
 
 
 def resolved_object(scope: ChannelScope, resolved: ResolvedData) -> Json:
-    """Return the field `resolved`, without the kinds that are not used. The users are loaded."""
+    """Build the `resolved` field, omitting empty sections. The users must be loaded."""
     snapshot, wall_ms = scope.snapshot, scope.runtime.wall_ms()
     members = {} if snapshot.guild is None else snapshot.members
     kinds: Json = {
@@ -107,7 +107,7 @@ def resolved_object(scope: ChannelScope, resolved: ResolvedData) -> Json:
 def interaction_object(
     scope: ChannelScope, record: InteractionRecord, application_id: int, token: str, locale: str
 ) -> Json:
-    """Return an interaction of the caller, without `data` and `message`."""
+    """Build the interaction payload, without `data` and `message`."""
     guild, user = scope.snapshot.guild, scope.runtime.user(record.user_id)
     payload: Json = {
         "id": str(record.id),
@@ -140,7 +140,7 @@ def interaction_object(
 
 
 def _serialize_channel(scope: ChannelScope, channel: Channel) -> object:
-    """Return a channel as the bot would see it. In a guild, it has the caller's permissions."""
+    """Serialize a channel for the bot. Guild channels include the caller's permissions."""
     runtime = scope.runtime
     last_id = runtime.log.last_id(channel.id)
     if scope.snapshot.guild is None:
@@ -151,5 +151,5 @@ def _serialize_channel(scope: ChannelScope, channel: Channel) -> object:
 
 
 def _with_permissions(payload: object, bits: int) -> Raw:
-    """Return an object as JSON with one more key, `permissions`."""
+    """Encode an object as JSON with an extra `permissions` key."""
     return Raw(b'%s,"permissions":"%d"}' % (encode(payload)[:-1], bits))

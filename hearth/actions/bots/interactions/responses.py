@@ -1,4 +1,4 @@
-"""The messages that the token of an interaction can post, edit and delete."""
+"""Creates, edits and deletes interaction responses and follow-up messages."""
 
 import hmac
 from functools import partial
@@ -70,18 +70,20 @@ from hearth.runtime.scopes import ChannelScope, Params
 
 
 class InteractionTokenScope(ChannelScope, PathTokenScope):
-    """For callers with the token of an interaction. They act as its bot, in its channel.
+    """Authenticates by interaction token.
 
-    The bot answers even where it cannot see or write. Only mentions and voice messages need its
-    own permissions.
+    The caller acts as the bot, in the interaction's channel.
+
+    The bot can respond even in channels that it cannot view or post in. Only mentions and voice
+    messages require its own permissions.
     """
 
     token_param: ClassVar[str]
-    """The parameter of the path with the token."""
+    """The path parameter that holds the token."""
     id_param: ClassVar[str]
-    """The parameter of the path with an ID that the token has too."""
+    """The path parameter whose ID must match the token's claims."""
     invalid_token_error: ClassVar[ErrorSpec]
-    """The error for a token that is wrong or has expired."""
+    """The error for an invalid or expired token."""
 
     claims: InteractionClaims
 
@@ -135,14 +137,14 @@ class InteractionTokenScope(ChannelScope, PathTokenScope):
             self._permissions |= P.MANAGE_THREADS
 
     def verify_token(self, interaction: Interaction) -> None:
-        """Refuse unless the token is the one that was made for the interaction."""
+        """Raise unless the token was issued for this interaction."""
         token_hash = hash_interaction_token(str(self.params[self.token_param]))
         if not hmac.compare_digest(token_hash, interaction.token_hash):
             raise ApiError(self.invalid_token_error)
 
 
 def application_id_from_token(runtime: Runtime, token: str) -> int | None:
-    """Return the application that got the token of an interaction, even if it has expired."""
+    """Return the application that an interaction token was issued to, even if it has expired."""
     return (
         parse_claims(token).application_id
         if has_valid_signature(runtime.settings.key, token)
@@ -151,12 +153,12 @@ def application_id_from_token(runtime: Runtime, token: str) -> int | None:
 
 
 def is_ephemeral(message: Message) -> bool:
-    """Return whether only one person sees a message."""
+    """Return whether only one user sees a message."""
     return bool(message.flags & MessageFlag.EPHEMERAL)
 
 
 async def compose_response(scope: InteractionTokenScope, body: WebhookExecute) -> Message:
-    """Return the message that a request describes, for `send_response`."""
+    """Build a message from a request body, for `send_response`."""
     if body.poll is not None:
         reject_ephemeral_poll(body.flags or 0)
     message, _ = await compose_message(scope, body.as_message(), _build_via(scope))
@@ -164,7 +166,7 @@ async def compose_response(scope: InteractionTokenScope, body: WebhookExecute) -
 
 
 def compose_loading(scope: InteractionTokenScope, flags: int) -> Message:
-    """Return the message which shows that a bot is thinking, for `send_response`."""
+    """Build the "thinking" placeholder message, for `send_response`."""
     return Message(
         id=scope.runtime.make_id(),
         channel_id=scope.channel.id,
@@ -183,16 +185,16 @@ def _build_via(scope: InteractionTokenScope) -> WebhookOrigin:
 async def send_response(
     scope: InteractionTokenScope, interaction: Interaction, message: Message
 ) -> MessageObject:
-    """Send a new message, with the command or the message that it answers."""
+    """Send a response, linked to the command or message that triggered it."""
     info, log = interaction.info, scope.runtime.log
     await scope.runtime.load_users([message.author_id, *info.user_ids])
     original_id, source_id = interaction.message_id, info.source_id
-    # The log has no ephemeral messages. Readers would take one for deleted.
+    # Ephemeral messages are not in the log, so a reference to one would look deleted.
     source = None if source_id is None else try_decode_message(log.get(scope.channel.id, source_id))
     if original_id is not None and original_id != source_id:
         info = replace(info, original_id=original_id)
     if info.original_id is not None and log.get(scope.channel.id, info.original_id):
-        source = None  # The first answer tells all readers how this began.
+        source = None  # The initial response already shows what triggered it.
     elif source is not None:
         reference = MessageReference(scope.channel.id, source.id, info.guild_id)
         message = replace(message, type=MessageType.REPLY, reference=reference)
@@ -244,7 +246,7 @@ async def edit_response(
 
 
 class FollowupScope(InteractionTokenScope, ExecuteScope):
-    """For callers with the token of an interaction that has its first answer."""
+    """Admits the token of an acknowledged interaction."""
 
     token_param, id_param, invalid_token_error = (
         "webhook_token",
@@ -284,7 +286,7 @@ class FollowupScope(InteractionTokenScope, ExecuteScope):
             await remove_message(self, message)
 
     async def _wait_for_acknowledgment(self) -> Interaction:
-        """Return the interaction. If its first answer is on the way, wait for that."""
+        """Return the interaction, waiting for an initial response that is still in flight."""
         interactions, id = self.runtime.interactions, self.claims.interaction_id
         pending = interactions.pending.get(id)
         if pending is not None and (pending.responding or pending.by_http):
@@ -298,9 +300,9 @@ class FollowupScope(InteractionTokenScope, ExecuteScope):
     async def _replace_loading(
         self, interaction: Interaction, body: WebhookExecute
     ) -> MessageObject | None:
-        """Put a follow-up in the place of "thinking"; return None if that message is gone."""
+        """Replace the "thinking" placeholder with a follow-up. Return None if it is gone."""
         answered = self.runtime.interactions.acknowledged
-        # Noted before anything awaits: of two follow-ups at once, the second is a new message.
+        # Saved before the first await, so that a concurrent follow-up becomes a new message.
         answered.save(replace(interaction, loading=False))
         try:
             message = await find_message(self, interaction.message_id or 0, interaction.user_id)

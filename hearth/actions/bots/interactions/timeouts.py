@@ -1,4 +1,4 @@
-"""Keeps interactions that wait for their bot, and ends those that get no answer in time."""
+"""Tracks pending interactions, and fails those that the bot does not acknowledge in time."""
 
 import asyncio
 
@@ -9,7 +9,6 @@ from hearth.runtime.runtime import Runtime
 from hearth.runtime.state.interactions import PendingInteraction
 
 MIN_POLL_INTERVAL_S = 0.05
-"""Minimum time between two looks at the deadlines."""
 
 _TYPE_LABELS: dict[int, str] = {
     InteractionType.COMMAND: "Command",
@@ -20,7 +19,7 @@ _TYPE_LABELS: dict[int, str] = {
 
 
 def add_pending(runtime: Runtime, pending: PendingInteraction) -> None:
-    """Wait for the answer to an interaction. One task watches all deadlines."""
+    """Register a pending interaction. A single task watches all deadlines."""
     runtime.interactions.pending[pending.interaction.id] = pending
     if not runtime.interactions.watching:
         runtime.interactions.watching = True
@@ -28,23 +27,23 @@ def add_pending(runtime: Runtime, pending: PendingInteraction) -> None:
 
 
 def remove_pending(runtime: Runtime, pending: PendingInteraction) -> None:
-    """Stop waiting for an interaction, and wake the follow-ups that came early."""
+    """Unregister an interaction, and wake any follow-ups that arrived early."""
     del runtime.interactions.pending[pending.interaction.id]
     pending.done.set()
 
 
 def is_unanswered(runtime: Runtime, pending: PendingInteraction) -> bool:
-    """Return whether an interaction has no answer, and none is on its way."""
+    """Return whether an interaction is pending and no response is being processed."""
     return pending.interaction.id in runtime.interactions.pending and not pending.responding
 
 
 def fail_interaction(
     runtime: Runtime, pending: PendingInteraction, reason: str, remedy: str
 ) -> None:
-    """End an open interaction. Tell its user, and write the reason into the request log."""
+    """Fail a pending interaction, notify its user, and add the reason to the request log."""
     interaction = pending.interaction
     remove_pending(runtime, pending)
-    # The channel's aggregate may be gone, so the event goes to that of the user.
+    # The channel's aggregate may be gone, so publish through the user's.
     offline = pending.offline and not pending.rejected
     failure = InteractionFailure(interaction.user_id, interaction.id, pending.nonce, offline)
     runtime.publish(runtime.user_aggregate(interaction.user_id), events=[failure])
@@ -55,13 +54,13 @@ def fail_interaction(
 
 
 def describe_interaction(pending: PendingInteraction) -> str:
-    """Return the name of an interaction in the request log."""
+    """Return the label for an interaction in the request log."""
     info = pending.interaction.info
     return f"{_TYPE_LABELS[info.type]} {info.name or pending.custom_id}".strip()
 
 
 def fail_overdue(runtime: Runtime) -> None:
-    """End all open interactions whose time is over."""
+    """Fail all pending interactions that are past their deadline."""
     now = runtime.clock.now()
     for pending in list(runtime.interactions.pending.values()):
         if pending.deadline > now:

@@ -1,4 +1,4 @@
-"""The imported authors of a guild for its administrators, and the steps that change one."""
+"""Lets guild administrators list imported authors and manage their claims."""
 
 from collections.abc import Sequence
 
@@ -39,13 +39,13 @@ from hearth.runtime.dispatch import dispatch
 from hearth.runtime.scopes import AuditDraft, GuildScope
 
 MAX_LISTED_REQUESTS = 100
-"""Requests that one reply has. Answering them shows the next ones."""
+"""Claim requests per response. Resolving them reveals the next ones."""
 
 COUNT_TIMEOUT_S = 1.0
-"""Time for counting the messages of a page of authors. The remaining authors get no number."""
+"""Time budget for counting messages per page. The remaining authors get no count."""
 
 MAX_INDEX_LAG_S = 2.0
-"""Maximum delay of the search index for counting. With more, the numbers would be too low."""
+"""Search index lag above which counting is skipped, because counts would be too low."""
 
 
 @operation("GET", "/guilds/{guild_id}/imported-authors", needs=P.ADMINISTRATOR)
@@ -84,7 +84,7 @@ async def list_imported_authors(scope: GuildScope, query: AuthorsQuery) -> Autho
 
 
 async def _count_messages(scope: GuildScope, authors: Sequence[AuthorObject]) -> None:
-    """Give unclaimed authors the number of their messages, which only the search index knows."""
+    """Fill in message counts for unclaimed authors. Only the search index has them."""
     runtime, guild_id = scope.runtime, scope.guild.id
     search, indexing, started_at = runtime.search.index, runtime.search, runtime.clock.now()
     if search is None or not indexing.ready or indexing.lag_s(started_at) > MAX_INDEX_LAG_S:
@@ -128,11 +128,11 @@ async def _serialize_authors(
 async def steer_imported_author(
     scope: GuildScope, author_id: int, body: AuthorActionForm
 ) -> AuthorActionResult:
-    """Approve (`assign_claim`) or decline a request, undo a claim, or erase an imported author.
+    """Approve (`assign`) or decline a request, undo a claim, or erase an imported author.
 
-    `restore_permissions` gives the old roles, overwrites and private threads, and `link` makes a
-    personal link. All steps need ADMINISTRATOR, but people can `decline`, `release_claim` and
-    `erase` what is theirs.
+    `restore` grants the former roles, overwrites and private threads, and `link` creates a personal
+    link. All steps require ADMINISTRATOR, but users can `decline`, `release` and `erase` their own
+    claims.
     """
     runtime, params = scope.runtime, {"guild_id": scope.guild.id, "author_id": author_id}
     if body.step != "link":
@@ -143,9 +143,9 @@ async def steer_imported_author(
     scope.require(P.ADMINISTRATOR)
     author = await require_author(scope, author_id)
     await require_unclaimed(runtime, author)
-    # Outside of the guild's lock, which a new invite needs.
+    # Runs outside the guild lock, because creating an invite acquires it.
     url = await create_personal_link(scope, author)
-    # The link is as good as an assignment, so the audit log names who made it.
+    # The link is equivalent to an assignment, so the audit log records who created it.
     changes = [FieldChange("personal_link", None, True)]
     await scope.write_audit(AuditDraft(AuditAction.MEMBER_UPDATE, author_id, changes))
     return AuthorActionResult(url=url)
@@ -155,7 +155,7 @@ async def steer_imported_author(
 async def change_imported_author(
     scope: GuildScope, author_id: int, body: AuthorActionForm
 ) -> AuthorActionResult:
-    """Take a step of `steer_imported_author` under the guild's lock."""
+    """Run a `steer_imported_author` step under the guild lock."""
     runtime, me = scope.runtime, scope.caller.user_id
     async with runtime.claims.lock:
         claims = await runtime.metadata.get_claims(scope.guild.id, [author_id])
@@ -186,7 +186,7 @@ async def change_imported_author(
 
 
 async def _require_request(scope: GuildScope, author: ImportedAuthor, user_id: int) -> None:
-    """Refuse to put words under the name of a member who has not asked. The operator may."""
+    """Forbid attributing messages to a member who did not ask for them. Operators are exempt."""
     requests = await scope.runtime.metadata.list_author_claim_requests(author.id)
     if scope.member is not None and all(request.user_id != user_id for request in requests):
         text = "This member has not asked for these messages. Send them a personal link."

@@ -1,6 +1,6 @@
-"""Claims on imported authors: what every proof ends in, and how a claim is taken back.
+"""Assigns and releases claims on imported authors.
 
-A claim moves authorship within one guild, and the channels' denials, but grants no rights.
+A claim transfers authorship and channel denials within one guild, but grants no permissions.
 `reassign_messages.py` rewrites the messages.
 """
 
@@ -28,14 +28,14 @@ from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import AuditDraft, GuildScope
 
 ADMINISTRATOR_PROOF = "administrator"
-"""The proof that is an administrator's word."""
+"""The proof type for claims approved by an administrator."""
 
 MAX_OPEN_REQUESTS = 3
-"""Maximum open requests of a person in one guild."""
+"""Maximum number of open claim requests per user and guild."""
 
 
 class ClaimSubmission(Struct):
-    """An author whom the caller has proven to be, or asks for without a `proof`."""
+    """A claim on an author. Without a `proof`, it becomes a request to administrators."""
 
     author_id: int
     proof: str | None
@@ -43,12 +43,12 @@ class ClaimSubmission(Struct):
 
 
 def claim_error(field: str, code: str, text: str) -> ApiError:
-    """Return the refusal of one field."""
+    """Return a validation error for one field."""
     return invalid_form(((field,), code, text))
 
 
 async def require_origin(scope: GuildScope) -> ImportOrigin:
-    """Return where the guild was imported from, or refuse."""
+    """Return the guild's import origin. Raises if it was not imported."""
     origin = await scope.runtime.metadata.get_import_origin(scope.guild.id)
     if origin is None:
         raise ApiError(NOT_IMPORTED)
@@ -56,7 +56,7 @@ async def require_origin(scope: GuildScope) -> ImportOrigin:
 
 
 async def require_author(scope: GuildScope, author_id: int) -> ImportedAuthor:
-    """Return an author of this guild who has not asked for deletion, or refuse."""
+    """Return an author of this guild. Raises if they are unknown or requested deletion."""
     found = await scope.runtime.metadata.get_authors(scope.guild.id, [author_id])
     if not found or found[0].state != PRESENT:
         raise ApiError(UNKNOWN_AUTHOR)
@@ -69,14 +69,14 @@ async def find_claim(runtime: Runtime, author: ImportedAuthor) -> AuthorClaim | 
 
 
 async def require_unclaimed(runtime: Runtime, author: ImportedAuthor) -> None:
-    """Refuse an author who has a claim."""
+    """Raise if the author has already been claimed."""
     if await find_claim(runtime, author) is not None:
         text = "These messages were claimed already. An administrator can undo that."
         raise claim_error("author_id", "AUTHOR_CLAIMED", text)
 
 
 async def load_user_object(runtime: Runtime, user_id: int) -> UserObject:
-    """Return an author or a person as others see them."""
+    """Load and serialize a user or imported author."""
     await runtime.load_users([user_id])
     return user_object(runtime.user(user_id))
 
@@ -84,7 +84,7 @@ async def load_user_object(runtime: Runtime, user_id: int) -> UserObject:
 def build_author_sweep(
     runtime: Runtime, author: ImportedAuthor, user_id: int | None
 ) -> AuthorSweep:
-    """Return the row that makes an author's messages follow a change. Store both together."""
+    """Return the row that schedules a sweep. Save it together with the claim change."""
     return AuthorSweep(
         id=runtime.make_id(), author_id=author.id, guild_id=author.guild_id, user_id=user_id
     )
@@ -92,9 +92,9 @@ def build_author_sweep(
 
 @operation(name="settle_claim", commits=True)
 async def submit_claim(scope: GuildScope, body: ClaimSubmission) -> bool:
-    """Give the caller a proven author and return true, or leave a request for administrators.
+    """Assign a verified claim and return True, or file a request for administrators.
 
-    A banned author always needs an administrator, and the audit log tells who has come back.
+    Claims on banned authors always need approval, and the audit log records who came back.
     """
     runtime, me = scope.runtime, scope.caller.user_id
     async with runtime.claims.lock:
@@ -128,9 +128,9 @@ async def submit_claim(scope: GuildScope, body: ClaimSubmission) -> bool:
 
 
 async def assign_claim(scope: GuildScope, author: ImportedAuthor, user_id: int, proof: str) -> None:
-    """Store a claim, which ends all requests, codes and links for the author.
+    """Store a claim, and invalidate all requests, codes and links for the author.
 
-    The caller holds the guild's lock and `runtime.claims.rows`.
+    The caller must hold the guild lock and `runtime.claims.rows`.
     """
     runtime = scope.runtime
     await apply_denials(scope, author, user_id)
@@ -151,7 +151,7 @@ async def assign_claim(scope: GuildScope, author: ImportedAuthor, user_id: int, 
 
 
 async def release_claim(scope: GuildScope, author: ImportedAuthor, claim: AuthorClaim) -> None:
-    """Undo a claim. Roles stay. The caller holds the same locks as for `assign_claim`."""
+    """Undo a claim without removing roles. Requires the same locks as `assign_claim`."""
     changes = [FieldChange("imported_author", str(author.id), None)]
     await _commit(scope, author, claim.user_id, changes, [], [claim])
 

@@ -1,4 +1,4 @@
-"""Codes and personal links for imported authors, and the old community's bot that sends them."""
+"""Verification codes and personal links for claiming imported authors."""
 
 import hmac
 import secrets
@@ -15,7 +15,7 @@ from hearth.core.imports.claims.models import PRESENT, ClaimSecret, ImportedAuth
 from hearth.runtime.runtime import Runtime
 
 CODE, BOT_LINK, ADMIN_LINK = "code", "sent link", "given link"
-"""The kinds of secrets. A link that the bot sends does not end the one from an administrator."""
+"""Secret kinds. A link sent by the bot does not invalidate one from an administrator."""
 
 MINUTE_MS = 60_000
 DAY_MS = 1440 * MINUTE_MS
@@ -27,23 +27,23 @@ MAX_GUESSES = 5
 """Wrong guesses after which a code stops working."""
 
 RESEND_BACKOFF_MS = (MINUTE_MS, 10 * MINUTE_MS, 60 * MINUTE_MS, DAY_MS, 7 * DAY_MS)
-"""Time before the bot writes to the same person again: after the first message, the second, …"""
+"""Delay before the bot messages the same user again, by the number of messages sent so far."""
 
 BACKOFF_RESET_MS = 30 * DAY_MS
-"""Time without a message after which the pauses begin anew."""
+"""Idle time after which the resend backoff resets."""
 
 MAX_HOURLY_PER_SENDER, MAX_HOURLY_PER_GUILD = 10, 500
-"""Maximum messages of the bot in an hour: for one person who asks, and for a whole guild."""
+"""Hourly limits on bot messages, per requester and per guild."""
 
 _RANDOM_LENGTH = 24
-"""Random characters in the secret of a link. The code of its own invite can follow them."""
+"""Number of random characters in a link secret. An invite code may follow them."""
 
 _OWNER_BYTES = 8
-"""The first bytes of a code's hash name the person who asked for it."""
+"""Length of the hash prefix that identifies who requested a code."""
 
 
 def get_bot_token(runtime: Runtime, origin: ImportOrigin) -> str | None:
-    """Return the token of the old community's bot, while it may be used."""
+    """Return the import bot's token, unless it has expired."""
     if origin.bot_token is None or origin.bot_until_ms <= runtime.wall_ms():
         return None
     plain = unseal(runtime.settings.key, BOT_TOKEN_PURPOSE, origin.bot_token)
@@ -51,7 +51,7 @@ def get_bot_token(runtime: Runtime, origin: ImportOrigin) -> str | None:
 
 
 async def delete_expired_bot_tokens(runtime: Runtime) -> None:
-    """Delete the tokens whose time is over."""
+    """Delete import bot tokens that have expired."""
     async with runtime.claims.lock:
         origins = await runtime.metadata.list_import_origins()
         expired = [
@@ -62,20 +62,20 @@ async def delete_expired_bot_tokens(runtime: Runtime) -> None:
 
 
 def try_consume_quota(runtime: Runtime, key: tuple[str, int | str, int], limit: int) -> bool:
-    """Count a message of the bot; return whether it is among the first `limit` of the hour."""
+    """Count a bot message against an hourly `limit`. Return whether it is allowed."""
     limit = max(1, int(limit * runtime.settings.scale))
     return not runtime.counters.calls.use(key, 1, limit, runtime.clock.now(), 3600)
 
 
 async def create_code(runtime: Runtime, author: ImportedAuthor, user_id: int) -> str:
-    """Return a code that only this person can use. Refuses if the bot must not write now."""
+    """Create a code that only this user can redeem. Raises if the bot is rate limited."""
     code = f"{secrets.randbelow(10**CODE_DIGITS):0{CODE_DIGITS}}"
     await _store_secret(runtime, author, CODE, _code_hash(runtime, author, user_id, code))
     return code
 
 
 async def verify_code(runtime: Runtime, author: ImportedAuthor, user_id: int, entered: str) -> None:
-    """Use up a code, or refuse. Only the guesses of the person who asked for the code count."""
+    """Redeem a code, or raise. Only guesses by the user who requested it are counted."""
     hash = _code_hash(runtime, author, user_id, "".join(entered.split()))
     async with runtime.claims.lock:
         stored = {each.kind: each for each in await runtime.metadata.list_claim_secrets(author.id)}
@@ -101,9 +101,9 @@ async def create_link(
     *,
     own_invite: bool = False,
 ) -> str:
-    """Return a personal link. Its secret stands behind the "#", which browsers never send.
+    """Create a personal link. The secret is in the URL fragment, which browsers never send.
 
-    With `own_invite`, the link ends with `invite_code`, and not with the invitation for everybody.
+    With `own_invite`, the link expires with `invite_code` instead of the public invitation.
     """
     secret = f"{author.id}-{secrets.token_urlsafe(_RANDOM_LENGTH * 3 // 4)}"
     if own_invite:
@@ -113,12 +113,12 @@ async def create_link(
 
 
 def invitation_url(runtime: Runtime, invite_code: str) -> str:
-    """Return the address of the page that greets people from the old community."""
+    """Return the URL of the landing page for members of the source guild."""
     return f"{runtime.settings.origin}/move/{invite_code}"
 
 
 async def get_invitation_code(runtime: Runtime, origin: ImportOrigin) -> str | None:
-    """Return the code of the invitation for everybody, unless it was revoked."""
+    """Return the public invitation's code, unless it was revoked."""
     return await _valid_invite_code(runtime, origin.invite_code)
 
 
@@ -171,7 +171,7 @@ async def _store_secret(runtime: Runtime, author: ImportedAuthor, kind: str, has
 
 
 def too_soon_error() -> ApiError:
-    """Return the refusal of one more message of the bot."""
+    """Return the error for a rate-limited bot message."""
     text = "The bot cannot send another message yet. Try again later, or ask an administrator."
     return claim_error("step", "CODE_TOO_SOON", text)
 
@@ -183,7 +183,7 @@ def _code_hash(runtime: Runtime, author: ImportedAuthor, user_id: int, code: str
 
 
 async def _link_hash(runtime: Runtime, guild_id: int, secret: str) -> bytes:
-    """Return the hash of a link. It covers the link's invite, so the link ends with that."""
+    """Hash a link together with its invite, so that the link dies with the invite."""
     code = secret.partition("-")[2][_RANDOM_LENGTH:]
     if not (code.isascii() and code.isalnum()):
         origin = await runtime.metadata.get_import_origin(guild_id)

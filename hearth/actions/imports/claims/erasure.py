@@ -1,4 +1,4 @@
-"""People who asked for deletion: their removal from imported guilds, and from later imports."""
+"""Honors deletion requests: removes users from imported guilds and from future imports."""
 
 from hearth.actions.imports.claims.assignment import (
     build_author_sweep,
@@ -14,10 +14,10 @@ from hearth.runtime.scopes import SystemUserScope
 
 
 async def withdraw_author(runtime: Runtime, author: ImportedAuthor, state: int) -> None:
-    """Delete an author's name, image and foreign ID; with ERASED also their messages.
+    """Delete an author's name, avatar and foreign ID, and with ERASED their messages too.
 
-    The objection holds for imports of this foreign community only, because anybody can write any
-    ID into an export. The caller holds `runtime.claims.rows`.
+    The objection applies only to imports of this source guild, because anyone can put any ID in an
+    export. The caller must hold `runtime.claims.rows`.
     """
     if state <= author.state:
         return
@@ -52,7 +52,7 @@ async def apply_objections(runtime: Runtime) -> None:
 
 
 async def add_global_objection(runtime: Runtime, foreign_id: int) -> int:
-    """Keep a person out of all imports, and erase them. Return the number of their guilds."""
+    """Erase a user and exclude them from all imports. Return the number of affected guilds."""
     key, count = runtime.settings.key, 0
     async with runtime.claims.lock:
         await runtime.write(
@@ -67,7 +67,7 @@ async def add_global_objection(runtime: Runtime, foreign_id: int) -> int:
 
 
 async def remove_objections(runtime: Runtime, foreign_id: int) -> None:
-    """Delete a person's objections: the one for all imports, and those of the imported guilds."""
+    """Delete a user's global objection and their per-guild objections."""
     async with runtime.claims.lock:
         guild_ids = {
             ALL_GUILDS,
@@ -82,9 +82,9 @@ async def remove_objections(runtime: Runtime, foreign_id: int) -> None:
 
 @operation(name="withdraw_claimed")
 async def withdraw_claimed_authors(scope: SystemUserScope) -> None:
-    """Treat the authors of a deleted account like the account: nameless, or with `purge` erased.
+    """Anonymize the authors claimed by a deleted account, or erase them with `purge`.
 
-    An older export of this server has the account's own ID, so that ID gets an objection too.
+    Older exports of this server contain the account's own ID, so that ID gets an objection too.
     """
     runtime, user_id = scope.runtime, int(scope.params["user_id"])
     state = ERASED if scope.params.get("purge") else ANONYMIZED

@@ -1,4 +1,4 @@
-"""The invitation for everybody from the old community, and the greeting of those who follow it."""
+"""The public invitation for members of the source guild, and its landing page."""
 
 import logging
 
@@ -45,12 +45,12 @@ from hearth.runtime.scopes import GuildScope, PublicScope
 logger = logging.getLogger(__name__)
 
 LINK_INVITE_TTL_S = (SECRET_TTL_MS[ADMIN_LINK] + DAY_MS) // 1000
-"""Lifetime of the invite that the personal links of one day share. It outlasts each of them."""
+"""Lifetime of the invite shared by one day's personal links. It outlives all of them."""
 
 
 @operation("POST", "/guilds/{guild_id}/invitation", needs=P.ADMINISTRATOR, rate=Rate(10, per=60))
 async def steer_invitation(scope: GuildScope, body: InvitationActionForm) -> InvitationObject:
-    """Create the invitation of an imported guild. The owner can also use and change the old bot."""
+    """Create an imported guild's invitation. The owner can also use and replace the import bot."""
     origin = await require_origin(scope)
     if body.step != "create" and scope.member and scope.member.user_id != scope.guild.owner_id:
         raise ApiError(MISSING_PERMISSIONS)
@@ -68,7 +68,7 @@ async def steer_invitation(scope: GuildScope, body: InvitationActionForm) -> Inv
 
 
 async def invitation_object(runtime: Runtime, origin: ImportOrigin) -> InvitationObject:
-    """Return the address for everybody unless its invite was revoked, and the bot's time."""
+    """Return the public invitation URL, unless revoked, and the bot token's expiry."""
     code = await get_invitation_code(runtime, origin)
     return InvitationObject(
         url=code and invitation_url(runtime, code),
@@ -77,7 +77,7 @@ async def invitation_object(runtime: Runtime, origin: ImportOrigin) -> Invitatio
 
 
 async def ensure_invitation(scope: GuildScope) -> str:
-    """Return the code of the invitation. It is an ordinary invite, created at its first use."""
+    """Return the invitation's code. It is a regular invite, created on first use."""
     runtime = scope.runtime
     if code := await get_invitation_code(runtime, await require_origin(scope)):
         return code
@@ -88,11 +88,11 @@ async def ensure_invitation(scope: GuildScope) -> str:
 
 
 async def create_personal_link(scope: GuildScope, author: ImportedAuthor) -> str:
-    """Return a personal link. Without an invitation for everybody, its invite expires."""
+    """Create a personal link. Without a public invitation, it uses an expiring invite."""
     runtime = scope.runtime
     if code := await get_invitation_code(runtime, await require_origin(scope)):
         return await claim_secrets.create_link(runtime, author, ADMIN_LINK, code)
-    # Links share an invite, so that one for each author stays within the limits for invites.
+    # Links share an invite, so that one link per author stays within the invite limit.
     recent = (
         each.code
         for each in await runtime.metadata.guild_invites(scope.guild.id)
@@ -121,7 +121,7 @@ async def _post_invitation(
     token = get_bot_token(scope.runtime, origin)
     if token is None:
         raise claim_error("step", "BOT_MISSING", "No bot is stored. Enter its token first.")
-    # Channels have kept their IDs. The bot must not post in other communities that it is in.
+    # Channels have kept their IDs. The bot must not post in other guilds that it is in.
     if body.channel_id is None or body.channel_id not in scope.snapshot.channels:
         raise ApiError(UNKNOWN_CHANNEL)
     if not body.content.strip():
@@ -137,7 +137,7 @@ async def _post_invitation(
 
 
 async def _validate_bot_token(runtime: Runtime, origin: ImportOrigin, token: str) -> None:
-    """Refuse a token unless its bot is in the old community."""
+    """Raise unless the token belongs to a bot in the source guild."""
     text = "No bot in the old community has this token. Copy it again, and add the bot there."
     exc = claim_error("token", "BOT_UNKNOWN", text)
     if origin.service != DISCORD or not (token and token.isascii() and token.isprintable()):
@@ -162,9 +162,9 @@ async def _save_bot_token(scope: GuildScope, token: str | None) -> None:
 async def greet_imported_author(
     scope: PublicScope, code: str, body: ClaimGreetingForm
 ) -> ClaimGreetingObject:
-    """Name the author of a personal link, or let the old community's bot send such a link.
+    """Resolve a personal link to its author, or have the import bot send such a link.
 
-    The reply never tells whether anybody had the username.
+    The response never reveals whether a username exists.
     """
     runtime = scope.runtime
     invite, snapshot, _ = await find_invite(runtime, code)
@@ -178,7 +178,7 @@ async def greet_imported_author(
             runtime, sender, claim_secrets.MAX_HOURLY_PER_SENDER
         ):
             raise claim_secrets.too_soon_error()
-        # In the background, because the time of the reply would tell too.
+        # Send in the background, because response timing would also reveal the username.
         locale = snapshot.required_guild.preferred_locale
         sending = _send_link(runtime, origin, token, invite.code, body.username, locale)
         runtime.tasks.start(sending, name="personal-link")
@@ -197,7 +197,7 @@ async def _send_link(
     if author is None or author.foreign_id is None or await find_claim(runtime, author):
         return
     if await runtime.metadata.bans_for_users(origin.guild_id, [author.id]):
-        return  # The community does not invite those whom it has banned.
+        return  # Banned users are not invited.
     try:
         url = await claim_secrets.create_link(runtime, author, BOT_LINK, code)
         await runtime.imports.discord().send_dm(

@@ -1,4 +1,4 @@
-"""The operator's operations on imported authors: those of administrators, and objections."""
+"""Operator operations for imported authors: claim management and objections."""
 
 import re
 from typing import Annotated, Literal
@@ -26,11 +26,11 @@ from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import OperatorScope
 
 _SLACK_ID = re.compile(r"[UWB][A-Z0-9]{8,20}")
-"""The ID of a person or app in Slack. Upper case only, so that a username is not taken for one."""
+"""A Slack user or app ID. Uppercase only, so that usernames do not match."""
 
 
 class OperatorAuthorsQuery(Struct, kw_only=True):
-    """A guild by name or ID, and the page of its authors."""
+    """A query for a page of authors. `guild` is a name or an ID."""
 
     guild: str
     query: Name = ""
@@ -41,7 +41,7 @@ class OperatorAuthorsQuery(Struct, kw_only=True):
 
 
 class OperatorAuthorActionForm(Struct, kw_only=True):
-    """A step for an author, who is named by ID or old username. `user` is a person here."""
+    """An action on an author, given by ID or former username. `user` is a local user."""
 
     guild: str
     author: Name
@@ -50,9 +50,9 @@ class OperatorAuthorActionForm(Struct, kw_only=True):
 
 
 class ObjectionForm(Struct, kw_only=True):
-    """The ID of a person at the old service. `lift` takes the objection back.
+    """A user's ID on the source service. `lift` withdraws the objection.
 
-    `slack_id`, such as "U012AB3CD", stands in place of `id`.
+    `slack_id`, such as "U012AB3CD", can be given instead of `id`.
     """
 
     id: Snowflake | None = None
@@ -61,7 +61,7 @@ class ObjectionForm(Struct, kw_only=True):
 
 
 class ObjectionResult(Struct):
-    """The number of guilds from which the person's messages are being deleted."""
+    """The number of guilds from which the user's messages are being deleted."""
 
     guilds: int
 
@@ -81,7 +81,7 @@ async def list_authors_as_operator(
 async def steer_author_as_operator(
     scope: OperatorScope, body: OperatorAuthorActionForm
 ) -> AuthorActionResult:
-    """Do for an imported author what an administrator can do."""
+    """Run an administrator's action on an imported author."""
     runtime = scope.runtime
     guild_id = await find_guild_id(runtime, body.guild)
     params = {
@@ -97,7 +97,7 @@ async def steer_author_as_operator(
 
 
 async def find_author_id(runtime: Runtime, guild_id: int, text: str) -> int:
-    """Return the ID of the author with this ID or old username, or refuse."""
+    """Return the ID of the author with this ID or old username, or raise."""
     is_id = text.isascii() and text.isdecimal() and int(text) <= MAX_ID
     if is_id and await runtime.metadata.get_authors(guild_id, [int(text)]):
         return int(text)
@@ -109,9 +109,9 @@ async def find_author_id(runtime: Runtime, guild_id: int, text: str) -> int:
 
 @operation(name="record_objection")
 async def record_objection(scope: OperatorScope, body: ObjectionForm) -> ObjectionResult:
-    """Keep a person out of every import, and delete what earlier imports have brought of them."""
+    """Exclude a user from all imports, and delete their previously imported data."""
     runtime, foreign_id = scope.runtime, _parse_foreign_id(body)
-    # The log gets no target: the objection exists so that the ID need not be kept.
+    # Log no target, because the point of an objection is not to keep the ID.
     await log_operator_action(scope, "lift_objection" if body.lift else "record_objection")
     if not body.lift:
         return ObjectionResult(await add_global_objection(runtime, foreign_id))
@@ -120,7 +120,7 @@ async def record_objection(scope: OperatorScope, body: ObjectionForm) -> Objecti
 
 
 def _parse_foreign_id(body: ObjectionForm) -> int:
-    """Return the number under which imports know the person."""
+    """Return the numeric foreign ID that imports use for the user."""
     if body.id is not None:
         return body.id
     if body.slack_id is None:

@@ -1,7 +1,7 @@
-"""Makes messages follow claims: rewrites their authors and mentions, or deletes them.
+"""Applies claims to stored messages: rewrites authors and mentions, or deletes messages.
 
-The log has no index by author, so a sweep reads the whole guild once for all waiting changes. A
-sweep can be repeated, and its rows stay until it has ended.
+The log has no author index, so a sweep scans the whole guild once for all pending changes. Sweeps
+are idempotent, and their rows are kept until they finish.
 """
 
 import asyncio
@@ -36,21 +36,21 @@ from hearth.runtime.scopes import GuildScope
 logger = logging.getLogger(__name__)
 
 READ_BATCH_SIZE = 400
-"""Messages that are read in one step, which takes about a millisecond."""
+"""Messages read per batch, which takes about a millisecond."""
 
 RETRY_DELAY_S, IDLE_INTERVAL_S = 30.0, 3600.0
-"""Time before the next round: after a failure, and without any change."""
+"""Delay before the next sweep: after a failure, and when idle."""
 
 
 class ReassignmentPlan(NamedTuple):
-    """The account or None for each author that has changed, and the erased ones among them."""
+    """The claimant, or None, for each changed author, and the authors to erase."""
 
     claimers: dict[int, int | None]
     erased: set[int]
 
 
 async def run_author_sweeps(runtime: Runtime) -> None:
-    """Sweep whenever a claim changes, until cancelled. Delete expired bot tokens on the way."""
+    """Sweep whenever a claim changes, until canceled. Also deletes expired bot tokens."""
     waiting, is_first = runtime.claims.wakeup, True
     while True:
         waiting.clear()
@@ -73,7 +73,7 @@ async def run_author_sweeps(runtime: Runtime) -> None:
 
 
 async def sweep_all(runtime: Runtime) -> None:
-    """Bring the messages of all guilds in line with the changes so far."""
+    """Apply all pending claim changes in all guilds."""
     for guild_id in dict.fromkeys(
         each.guild_id for each in await runtime.metadata.list_author_sweeps()
     ):
@@ -82,12 +82,12 @@ async def sweep_all(runtime: Runtime) -> None:
 
 @operation(name="sweep_authors")
 async def sweep_authors(scope: GuildScope) -> None:
-    """Move or delete the messages of a guild's authors whose claim or state has changed."""
+    """Reassign or delete the messages of authors whose claim or state has changed."""
     if scope.caller.kind != "system":
         raise ApiError(UNAUTHORIZED)
     runtime, metadata, guild_id = scope.runtime, scope.runtime.metadata, scope.guild.id
     async with runtime.claims.sweep_lock:
-        # A running import ends its page first. Its next pages know of these changes.
+        # Let a running import finish its page. Its later pages will see these changes.
         async with runtime.claims.write_lock(guild_id):
             sweeps = [
                 each for each in await metadata.list_author_sweeps() if each.guild_id == guild_id
@@ -129,18 +129,18 @@ async def _sweep_channel(scope: GuildScope, channel_id: int, plan: ReassignmentP
         before = page[-1].id if page else 0
         scope.aggregate.used_at = scope.runtime.clock.now()
     if moved:
-        # Clients load the channel again. Bots hear nothing, because nobody has edited anything.
+        # Clients reload the channel. Bots get no events, because these are not edits.
         await scope.runtime.archived_threads.load(scope.aggregate, channel_id)
         scope.publish([MessagesRestore(channel_id, ())])
 
 
 async def _reassign(scope: GuildScope, messages: Sequence[Message], plan: ReassignmentPlan) -> bool:
-    """Rewrite those messages that differ; return whether there were any."""
+    """Rewrite the messages that need it. Return whether any did."""
     runtime = scope.runtime
     posted: list[asyncio.Future[None]] = []
     try:
         for message in messages:
-            # Read it again and write it in the same step, so that no edit is lost.
+            # Reread and write without an await in between, so that no edit is lost.
             current = try_decode_message(runtime.log.get(message.channel_id, message.id))
             if current is not None and (after := reattribute(current, plan.claimers)) != current:
                 entry = LogEntry(
@@ -158,7 +158,7 @@ async def _reassign(scope: GuildScope, messages: Sequence[Message], plan: Reassi
 async def _sweep_retained(
     scope: GuildScope, sweeps: Sequence[AuthorSweep], plan: ReassignmentPlan
 ) -> None:
-    """Treat the messages that moderators have deleted, and could restore, like the others."""
+    """Apply the plan to deleted messages that are retained for undo."""
     runtime = scope.runtime
     for user_id in {id for sweep in sweeps for id in (sweep.author_id, sweep.user_id) if id}:
         after = 0

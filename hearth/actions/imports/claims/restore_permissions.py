@@ -1,4 +1,4 @@
-"""Gives a person the roles, overwrites and private threads of the author whom they have claimed."""
+"""Restores a claimed author's roles, overwrites and private threads to the claimant."""
 
 from collections.abc import Iterable
 
@@ -24,13 +24,13 @@ from hearth.runtime.scopes import GuildScope
 
 
 def get_former_roles(scope: GuildScope, author: ImportedAuthor) -> list[Role]:
-    """Return an author's old roles that still exist and can be given, the highest first."""
+    """Return an author's former roles that still exist and are assignable, highest first."""
     roles = (scope.snapshot.roles.get(each) for each in {*author.roles} - {scope.guild.id})
     return sorted((r for r in roles if r and not r.managed), key=lambda role: -role.position)
 
 
 async def apply_denials(scope: GuildScope, author: ImportedAuthor, user_id: int) -> None:
-    """Deny a member what channels denied to an author, in person or through the old roles."""
+    """Apply an author's channel denials, direct or through former roles, to a member."""
     access, snapshot = await scope.runtime.metadata.list_former_access(author.id), scope.snapshot
     changed = with_denials(snapshot, snapshot.channels.values(), author, access, user_id)
     await _commit_overwrites(scope, [(snapshot.channels[each.id], each) for each in changed])
@@ -43,7 +43,7 @@ def with_denials(
     access: Iterable[FormerAccess],
     user_id: int,
 ) -> list[Channel]:
-    """Return the channels that an author's denials change. A personal allowance here stays."""
+    """Return the channels changed by an author's denials. Local member allows take precedence."""
     member, own = snapshot.members.get(user_id), {each.channel_id: each for each in access}
     changed: list[Channel] = []
     for channel in channels:
@@ -66,7 +66,7 @@ def _denied_permissions(
     channel: Channel,
     own: FormerAccess | None,
 ) -> int:
-    """Return what a channel denied to an author, and the member's roles do not deny already."""
+    """Return the author's denials in a channel that the member's roles do not already cover."""
     old = (snapshot.roles.keys() & author.roles) - {author.guild_id}
     if any(snapshot.roles[id].permissions & P.ADMINISTRATOR for id in old):
         return 0
@@ -103,7 +103,7 @@ async def _commit_overwrites(scope: GuildScope, changed: list[tuple[Channel, Cha
 async def restore_permissions(
     scope: GuildScope, author: ImportedAuthor, claim: AuthorClaim
 ) -> AuthorActionResult:
-    """Give what the caller may give, and name the rest. The caller is an administrator."""
+    """Grant what the calling administrator is allowed to grant, and list what was skipped."""
     scope.require(P.MANAGE_ROLES)
     member, result = scope.get_member(claim.user_id), AuthorActionResult()
     access = await scope.runtime.metadata.list_former_access(author.id)
@@ -115,8 +115,8 @@ async def restore_permissions(
             roles += [role] if allowed else []
     after = replace(member, roles=tuple(sorted((*member.roles, *(role.id for role in roles)))))
     channels = _restore_overwrites(scope, author, member, after, access, result)
-    # Separate commits, so that each can be undone like any other. Denials come before the roles,
-    # but those that stood in for a role go only once the member has it.
+    # Use separate commits, so that each can be undone normally. Add denials before the roles, and
+    # remove those that substituted for a role only after the member has it.
     relaxed = [
         (before, updated)
         for before, updated in channels
@@ -143,7 +143,7 @@ def _restore_overwrites(
     access: list[FormerAccess],
     result: AuthorActionResult,
 ) -> list[tuple[Channel, Channel]]:
-    """Return channels before and after they get the old overwrites. Newer overwrites stay."""
+    """Return (before, after) channel pairs with former overwrites restored. Newer ones win."""
     changed: list[tuple[Channel, Channel]] = []
     by_channel = {each.channel_id: each for each in access if not each.thread}
     for channel in scope.snapshot.channels.values():

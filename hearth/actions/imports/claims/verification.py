@@ -1,4 +1,4 @@
-"""A member's ways to claim an imported author: a code, a personal link, a log-in or a request."""
+"""Verifies claims on imported authors by code, personal link, Discord login or manual request."""
 
 from hearth.actions.imports.claims import claim_secrets
 from hearth.actions.imports.claims.assignment import (
@@ -25,11 +25,11 @@ from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import GuildScope
 
 LOGIN_TIMEOUT_S = 600
-"""Time for a log-in with Discord."""
+"""Time allowed to complete a Discord login."""
 
 
 class ClaimantScope(GuildScope):
-    """For members of the guild `guild_id` who are people."""
+    """Admits human members of `guild_id`."""
 
     def authorize(self) -> None:
         super().authorize()
@@ -38,13 +38,13 @@ class ClaimantScope(GuildScope):
 
 
 def redirect_uri(origin: str) -> str:
-    """Return the page of the client to which Discord sends people back."""
+    """Return the OAuth2 redirect URI for Discord logins."""
     return f"{origin}/move/back"
 
 
 @operation("GET", "/guilds/{guild_id}/claims")
 async def list_my_claims(scope: ClaimantScope) -> MyClaimsObject:
-    """Return the imported authors whom the caller has claimed or asked for, and the proofs."""
+    """List the caller's claims and claim requests, and the available verification methods."""
     runtime, me, origin = scope.runtime, scope.caller.user_id, await require_origin(scope)
     claims = await runtime.metadata.list_user_claims(me)
     moving = {each.author_id for each in await runtime.metadata.list_author_sweeps()}
@@ -69,7 +69,7 @@ async def list_my_claims(scope: ClaimantScope) -> MyClaimsObject:
 
 @operation("POST", "/guilds/{guild_id}/claims", rate=Rate(15, per=60))
 async def claim_imported_author(scope: ClaimantScope, body: ClaimForm) -> ClaimOutcome:
-    """Take one step towards owning the messages of an imported author. A claim gives no rights."""
+    """Run one step of claiming an imported author's messages. A claim grants no permissions."""
     runtime, origin = scope.runtime, await require_origin(scope)
     proof: str | None = body.step
     match body.step:
@@ -91,7 +91,7 @@ async def claim_imported_author(scope: ClaimantScope, body: ClaimForm) -> ClaimO
             author = await _finish_login(scope, origin, body)
         case "request":
             author, proof = await _get_requested_author(scope, body), None
-    # The guild's lock is taken only now: Discord can be slow.
+    # Take the guild lock only now, because Discord can be slow.
     submit, params = OPERATIONS["settle_claim"], {"guild_id": origin.guild_id}
     response = await dispatch(
         runtime, submit, scope.caller, params, ClaimSubmission(author.id, proof, body.note)
@@ -103,14 +103,14 @@ async def claim_imported_author(scope: ClaimantScope, body: ClaimForm) -> ClaimO
 async def find_author_by_username(
     runtime: Runtime, guild_id: int, username: str
 ) -> ImportedAuthor | None:
-    """Return the only author with an old username."""
+    """Return the author with this former username, if there is exactly one."""
     name = usernames.normalize_username(username).removeprefix("@")
     found = await runtime.metadata.find_authors_by_username(guild_id, name) if name else []
     return found[0] if len(found) == 1 else None
 
 
 async def _get_requested_author(scope: GuildScope, body: ClaimForm) -> ImportedAuthor:
-    """Return the unclaimed person whom a request names, or refuse."""
+    """Return the unclaimed human author that a request refers to, or raise."""
     runtime = scope.runtime
     if body.author_id is not None:
         author = await require_author(scope, body.author_id)
@@ -150,7 +150,7 @@ def _has_login(runtime: Runtime, origin: ImportOrigin) -> bool:
 
 
 def _get_client_credentials(scope: GuildScope, origin: ImportOrigin) -> tuple[str, str]:
-    """Return the client ID and the secret for a log-in, or refuse."""
+    """Return the client ID and the secret for a login, or raise."""
     login = scope.runtime.settings.discord_login
     if login is None or origin.service != DISCORD:
         raise _unavailable_error()
@@ -162,7 +162,7 @@ def _start_login(scope: GuildScope, origin: ImportOrigin) -> ClaimOutcome:
     ticket = tickets.issue(
         runtime, tickets.session_purpose(scope, "claim"), origin.guild_id, LOGIN_TIMEOUT_S
     )
-    # The page to which people return reads the guild from the state.
+    # The redirect page reads the guild ID from the state.
     state, redirect = f"{origin.guild_id}.{ticket}", redirect_uri(runtime.settings.origin)
     return ClaimOutcome(
         result="started", url=runtime.imports.discord().login_url(client_id, redirect, state)
@@ -170,7 +170,7 @@ def _start_login(scope: GuildScope, origin: ImportOrigin) -> ClaimOutcome:
 
 
 async def _finish_login(scope: GuildScope, origin: ImportOrigin, body: ClaimForm) -> ImportedAuthor:
-    """Return the author who has logged in with Discord, in a log-in that this session began."""
+    """Complete a Discord login that this session started, and return the matching author."""
     runtime, (client_id, secret) = scope.runtime, _get_client_credentials(scope, origin)
     failed = claim_error(
         "secret", "LOGIN_FAILED", "The login has expired or was rejected. Try again."

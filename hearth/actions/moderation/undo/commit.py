@@ -1,4 +1,4 @@
-"""Turns the draft of an undo into one commit, with its events and audit entries."""
+"""Turns an undo draft into a single commit with its events and audit entries."""
 
 import asyncio
 from collections.abc import Sequence
@@ -52,13 +52,13 @@ from hearth.runtime.moderation.undo import record_action
 from hearth.runtime.scopes import AuditDraft, GuildScope
 
 _INVERSE_PAIRS = ((10, 12), (13, 15), (22, 23), (30, 32))
-"""Types of audit entries that take each other back: channels, overwrites, bans and roles."""
+"""Audit actions that reverse each other: channels, overwrites, bans and roles."""
 
 INVERSE_ACTIONS = {**dict(_INVERSE_PAIRS), **{second: first for first, second in _INVERSE_PAIRS}}
 
 
 class UndoCommit(Struct):
-    """The parts of the commit. See `GuildScope.commit`."""
+    """Accumulates the arguments for `GuildScope.commit`."""
 
     scope: GuildScope
     draft: UndoDraft
@@ -69,12 +69,12 @@ class UndoCommit(Struct):
     audit: list[AuditDraft] = []
     events: list[Event] = []
     joined: dict[int, set[int]] = {}
-    """The people who return, by the threads that they had joined."""
+    """Restored members, by the threads they had joined."""
     pardoned: set[int] = set()
     """The users whose kick or ban is undone."""
 
     async def add(self, step: UndoStep) -> None:
-        """Add the open step. The undo itself is recorded as an action of the caller."""
+        """Add the current step, and record the undo itself as an action by the caller."""
         scope, action, pairs = self.scope, step.action, self.draft.step_changes()
         inverse = ModeratorAction(
             id=scope.runtime.make_id(),
@@ -142,11 +142,11 @@ class UndoCommit(Struct):
         for thread in threads:
             with suppress(ApiError):  # The disk is full. The thread works without the flag.
                 await set_thread_flag(scope, thread.parent_id or 0, thread.id, has_thread=True)
-        with suppress(ApiError):  # The disk is full. People can join or be added again.
+        with suppress(ApiError):  # The disk is full. Users can join or be added again.
             await self._rejoin_threads()
 
     async def _rejoin_threads(self) -> None:
-        """Put people back into their threads, after the commit that made them members."""
+        """Restore thread memberships, after the commit that restored the guild memberships."""
         scope, snapshot = self.scope, self.scope.aggregate.snapshot
         if not self.joined or snapshot is None:
             return
@@ -210,13 +210,13 @@ class UndoCommit(Struct):
                 self.events.append(GuildMemberRemove(old))
 
     async def _refresh_holds(self, member: Member) -> Member:
-        """Return somebody who comes back. Their name and the rules may have changed meanwhile."""
+        """Recompute a restored member's holds, since their name or the rules may have changed."""
         if member.holds & Hold.RULES and SCREENING_FEATURE not in self.scope.guild.features:
             member = replace(member, holds=member.holds & ~Hold.RULES)
         return with_hold(member, await find_profile_violation(self.scope, member))
 
     def _restore_raid_notice(self) -> None:
-        """Show moderators the notice of the raid again if people return into its queue."""
+        """Show the raid notice again if members are restored into the raid queue."""
         draft = self.draft
         guild = draft.guild.get(self.scope.guild.id)
         restored = (new for old, new in draft.members.accepted_changes() if new and not old)
@@ -278,9 +278,9 @@ class UndoCommit(Struct):
         ]
 
     def _build_audits(self, pairs: Sequence[EntityChange]) -> list[AuditDraft]:
-        """Return the entries that the same changes would get if they were made by hand."""
+        """Return the audit entries that the same changes would produce if made manually."""
         audits: list[AuditDraft] = []
-        # The entry of a role that comes or goes stands for its members and overwrites too.
+        # The entry for a restored or deleted role also covers its members and overwrites.
         whole_role = any(None in pair and isinstance(pair[0] or pair[1], Role) for pair in pairs)
         for pair in pairs:
             match pair:
@@ -328,5 +328,5 @@ class UndoCommit(Struct):
 
 
 def _mark_restored(entry: AuditDraft) -> AuditDraft:
-    """Return an entry that says that its target has come back, and is not new."""
+    """Mark an audit entry's target as restored rather than new."""
     return replace(entry, changes=[FieldChange("restored", None, True), *entry.changes])

@@ -16,7 +16,7 @@ K = TypeVar("K")
 
 
 class Overlay(Generic[K, T]):
-    """Objects by key in three layers: as stored, after the accepted steps, and after this step."""
+    """A keyed collection with three layers: stored, accepted steps, and the current step."""
 
     def __init__(self, stored: Mapping[K, T]) -> None:
         self.stored = stored
@@ -24,15 +24,15 @@ class Overlay(Generic[K, T]):
         self.step: dict[K, T | None] = {}
 
     def get(self, key: K) -> T | None:
-        """Return an object as the draft has it now."""
+        """Return an object's current draft value."""
         return self.step[key] if key in self.step else self._before_step(key)
 
     def put(self, key: K, value: T | None) -> None:
-        """Change an object in this step. None deletes it."""
+        """Update an object in this step. None deletes it."""
         self.step[key] = value
 
     def all(self) -> list[T]:
-        """Return all objects as the draft has them now."""
+        """Return all objects with their current draft values."""
         found = {**self.stored, **self.accepted, **self.step}
         return [each for each in found.values() if each is not None]
 
@@ -52,7 +52,7 @@ class Overlay(Generic[K, T]):
 
 
 class UndoDraft:
-    """The parts of a guild that an undo changes. A step takes back one action, or is dropped."""
+    """Pending changes to a guild. Each step reverts one action, and is accepted or discarded."""
 
     def __init__(
         self,
@@ -61,20 +61,20 @@ class UndoDraft:
         bans: Sequence[Ban],
         threads: Sequence[Thread],
     ) -> None:
-        """`bans` and `threads` are those that the actions are about, also deleted threads."""
+        """`bans` and `threads` are those affected by the actions, including deleted threads."""
         self._scope = scope
         self.threads = {thread.channel.id: thread for thread in threads}
         snapshot = scope.snapshot
         self.guild = Overlay({scope.guild.id: scope.guild})
         self.channels = Overlay(snapshot.channels)
         self.deleted = Overlay({each.id: each for each in deleted})
-        """Channels and threads that are deleted and kept."""
+        """Soft-deleted channels and threads."""
         self.roles = Overlay(snapshot.roles)
         self.members = Overlay(snapshot.members)
         self.bans = Overlay({ban.user_id: ban for ban in bans})
         self.images = Overlay[str, Asset]({})
         self.message_counts: Mapping[int, Mapping[int, int]] = {}
-        """The numbers of kept messages, by action and channel."""
+        """Retained message counts, by action and channel."""
         self._overlays: tuple[Overlay[int, Any], ...] = (
             self.guild,
             self.channels,
@@ -84,12 +84,12 @@ class UndoDraft:
         )
 
     def channel(self, id: int) -> Channel | None:
-        """Return a channel or thread, also a deleted one."""
+        """Return a channel or thread, even if it is deleted."""
         thread = self.threads.get(id)
         return thread.channel if thread else self.channels.get(id) or self.deleted.get(id)
 
     def stored_channel(self, id: int) -> Channel | None:
-        """Return a channel as it is stored, also a deleted one. Rights are checked in this one."""
+        """Return the stored channel, even if deleted. Permissions are checked against it."""
         return self.channels.stored.get(id) or self.deleted.stored.get(id)
 
     def permissions_in(self, id: int) -> int:
@@ -105,7 +105,7 @@ class UndoDraft:
         return bits
 
     def put_channel(self, channel: Channel) -> None:
-        """Change a channel. A deleted one stays deleted."""
+        """Update a channel. A deleted one stays deleted."""
         overlay = self.channels if self.channels.get(channel.id) else self.deleted
         overlay.put(channel.id, channel)
 

@@ -1,4 +1,4 @@
-"""Erases what was kept for an undo once its time is over, and finishes interrupted restores."""
+"""Erases expired undo data, and finishes interrupted restores."""
 
 import asyncio
 import logging
@@ -24,20 +24,19 @@ from hearth.runtime.scopes import GuildScope
 logger = logging.getLogger(__name__)
 
 EXPIRY_INTERVAL_S = 600.0
-"""Time between two runs of the job."""
 
 BATCH_SIZE = 200
 """Actions that are erased at a time."""
 
 
 class ActionIds(Struct):
-    """Some actions of a guild."""
+    """A batch of action IDs in one guild."""
 
     ids: list[int]
 
 
 async def run_expiry(runtime: Runtime) -> None:
-    """Finish restores and erase expired actions, until cancelled."""
+    """Finish restores and erase expired actions, until canceled."""
     while True:
         try:
             await finish_restores(runtime)
@@ -50,14 +49,14 @@ async def run_expiry(runtime: Runtime) -> None:
 
 
 async def finish_restores(runtime: Runtime) -> None:
-    """Restore the messages that a crash or a full disk has left of undone actions."""
+    """Finish message restores that a crash or a full disk interrupted."""
     actions = await runtime.metadata.list_unfinished_restores()
     for name in ("finish_restoring_threads", "finish_restoring"):
         await _call_per_guild(runtime, name, actions)
 
 
 async def erase_expired(runtime: Runtime) -> None:
-    """Erase all actions whose time is over, with their channels, messages and files."""
+    """Erase all expired actions with their channels, messages and files."""
     before = first_id(runtime.wall_ms() - runtime.settings.keep_deleted_s * 1000)
     while actions := await runtime.metadata.list_expired_actions(before, BATCH_SIZE):
         await _call_per_guild(runtime, "erase_actions", actions)
@@ -91,7 +90,7 @@ async def finish_restoring_threads(scope: GuildScope, body: ActionIds) -> None:
 
 @operation(name="erase_actions", commits=True)
 async def erase_actions(scope: GuildScope, body: ActionIds) -> None:
-    """Erase actions with everything that is kept for them."""
+    """Erase actions and all their retained data."""
     if scope.caller.kind != "system":
         raise ApiError(UNAUTHORIZED)
     await _erase(
@@ -113,7 +112,7 @@ async def erase_deletions(scope: GuildScope) -> None:
 
 @operation("DELETE", "/guilds/{guild_id}/actions/{action_id}", commits=True)
 async def erase_moderator_action(scope: GuildScope, action_id: int) -> None:
-    """Erase what an action has deleted, before its time. Only the owner of the guild can."""
+    """Permanently erase what an action deleted, ahead of its expiry. Guild owner only."""
     if scope.member is not None and scope.member.user_id != scope.guild.owner_id:
         raise ApiError(MISSING_PERMISSIONS)
     scope.require(P.ADMINISTRATOR)
@@ -124,7 +123,10 @@ async def erase_moderator_action(scope: GuildScope, action_id: int) -> None:
 
 
 async def _erase(scope: GuildScope, actions: Sequence[ModeratorAction]) -> None:
-    """Delete the rows first. After a crash, the next start purges the messages of the channels."""
+    """Delete the rows first.
+
+    After a crash, the next startup purges the messages of the channels.
+    """
     runtime, ids = scope.runtime, {action.id for action in actions}
     deleted = await runtime.metadata.list_deleted_channels(scope.guild.id)
     channels = [channel for mark, channel in deleted if mark.action_id in ids]

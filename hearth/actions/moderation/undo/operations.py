@@ -1,4 +1,4 @@
-"""Lists the actions of moderators with their effects, and takes them back."""
+"""Lists moderator actions with their effects, and undoes them."""
 
 from collections.abc import Sequence
 from contextlib import suppress
@@ -29,20 +29,20 @@ from hearth.core.users.models import user_object
 from hearth.runtime.scopes import GuildScope
 
 MAX_ACTIONS = 10_000
-"""Maximum actions of one undo. If an account has more, a repetition takes the next ones."""
+"""Maximum number of actions per undo. Repeating the request undoes the next ones."""
 
 MAX_INLINE_RESTORES = 1000
-"""Maximum messages that are restored before the reply. Until then, the guild's lock is held."""
+"""Maximum number of messages restored before responding, while the guild lock is held."""
 
 QUICK_UNDO_WINDOW_S = 300
-"""Seconds in which undo_my_actions finds an action."""
+"""How far back `undo_my_actions` looks."""
 
 
 @operation("GET", "/guilds/{guild_id}/actions", rate=Rate(20, per=10))
 async def list_moderator_actions(scope: GuildScope, query: ActionsQuery) -> ActionsObject:
-    """Return the actions that can be undone, each with what an undo would do.
+    """List the actions that can be undone, with a preview of each undo.
 
-    Actions of others need VIEW_AUDIT_LOG.
+    Viewing other users' actions requires VIEW_AUDIT_LOG.
     """
     runtime = scope.runtime
     if query.user_id != scope.caller.user_id:
@@ -75,9 +75,10 @@ async def list_moderator_actions(scope: GuildScope, query: ActionsQuery) -> Acti
 
 @operation("POST", "/guilds/{guild_id}/actions/undo", commits=True, rate=Rate(10, per=10))
 async def undo_moderator_actions(scope: GuildScope, body: UndoForm) -> UndoneObject:
-    """Take back chosen actions, or all recent ones of an account, in one step.
+    """Atomically undo the given actions, or all recent actions by one account.
 
-    The caller needs the rights to make each change by hand, and VIEW_AUDIT_LOG for others' actions.
+    The caller needs the permissions to make each change manually, and VIEW_AUDIT_LOG for other
+    users' actions.
     """
     metadata, me = scope.runtime.metadata, scope.caller.user_id
     if (body.action_ids is None) == (body.user_id is None):
@@ -91,7 +92,7 @@ async def undo_moderator_actions(scope: GuildScope, body: UndoForm) -> UndoneObj
             scope.guild.id, MAX_ACTIONS, after=after, user_id=body.user_id
         )
         actions = await _without_corrections(scope, actions, after)
-        # Without this, a repetition would take the first undo back.
+        # Otherwise, repeating the request would undo the first undo.
         actions = [action for action in actions if action.user_id != me or action.undoes is None]
     else:
         actions = await metadata.get_moderator_actions(scope.guild.id, body.action_ids)
@@ -105,9 +106,9 @@ async def undo_moderator_actions(scope: GuildScope, body: UndoForm) -> UndoneObj
 
 @operation("POST", "/guilds/{guild_id}/actions/@me/undo", commits=True, rate=Rate(10, per=10))
 async def undo_my_actions(scope: GuildScope, body: UndoOwnForm) -> UndoneObject:
-    """Take back the caller's latest timeout, kick, ban or deletion of messages of each user.
+    """Undo the caller's latest timeout, kick, ban or message deletion for each user.
 
-    Only actions of the last five minutes count.
+    Only actions from the last five minutes are considered.
     """
     after = retention_cutoff_id(scope, QUICK_UNDO_WINDOW_S)
     latest: dict[int | None, ModeratorAction] = {}
@@ -123,7 +124,7 @@ async def undo_my_actions(scope: GuildScope, body: UndoOwnForm) -> UndoneObject:
 
 
 def retention_cutoff_id(scope: GuildScope, seconds: int | None = None) -> int:
-    """Return the ID above which actions are kept, or are younger than `seconds`."""
+    """Return the ID at the start of the retention period, or of the last `seconds` if shorter."""
     keep_s = scope.runtime.settings.keep_deleted_s
     return first_id(scope.runtime.wall_ms() - min(seconds or keep_s, keep_s) * 1000)
 
@@ -131,7 +132,7 @@ def retention_cutoff_id(scope: GuildScope, seconds: int | None = None) -> int:
 async def _without_corrections(
     scope: GuildScope, actions: Sequence[ModeratorAction], after: int
 ) -> Sequence[ModeratorAction]:
-    """Return the actions without those that took back the same account's action above `after`.
+    """Drop actions that undid the same account's own action with an ID above `after`.
 
     Undoing such a correction would repeat the mistake.
     """
@@ -146,7 +147,7 @@ async def _without_corrections(
 async def _undo(
     scope: GuildScope, actions: Sequence[ModeratorAction], *, overwrite: bool
 ) -> UndoneObject:
-    """Take back the actions that still stand, in one commit. Their messages follow."""
+    """Undo the actions still in effect in one commit, then restore their messages."""
     active = [action for action in actions if not action.undone]
     draft = await create_draft(scope, active)
     commit = UndoCommit(scope, draft)
@@ -162,9 +163,9 @@ async def _undo(
     if response.undone:
         scope.require_mfa(used)
         await commit.run()
-    # Actions that were undone before may have messages left, after a full disk.
+    # After a full disk, previously undone actions may still have messages to restore.
     ids = [*map(int, response.undone), *(action.id for action in actions if action.undone)]
-    with suppress(ApiError):  # The disk is full. `finish_restores` tries again.
+    with suppress(ApiError):  # The disk is full. `finish_restores` retries.
         await restore_threads(scope, ids)
     if (
         sum(count for id in ids for count in draft.message_counts.get(id, {}).values())
@@ -177,7 +178,7 @@ async def _undo(
 
 
 async def _restore_later(scope: GuildScope, action_ids: Sequence[int]) -> None:
-    with suppress(ApiError):  # The disk is full. `finish_restores` tries again.
+    with suppress(ApiError):  # The disk is full. `finish_restores` retries.
         await restore_messages(scope, action_ids)
 
 

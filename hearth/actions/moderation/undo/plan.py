@@ -1,4 +1,4 @@
-"""Takes actions back in a draft, the newest first. Lists and the undo itself use the same plan."""
+"""Plans an undo by reverting actions in a draft, newest first. Previews use the same plan."""
 
 import asyncio
 from collections.abc import AsyncIterator, Mapping, Sequence
@@ -33,7 +33,7 @@ _FIELD_REVERTERS = {
 
 
 async def create_draft(scope: GuildScope, actions: Sequence[ModeratorAction]) -> UndoDraft:
-    """Return a draft of the guild as it is, with what these actions need from SQL."""
+    """Create a draft of the current guild, preloaded with the rows these actions need."""
     metadata, guild_id = scope.runtime.metadata, scope.guild.id
     deleted = [channel for _, channel in await metadata.list_deleted_channels(guild_id)]
     bans = await metadata.bans_for_users(guild_id, _subject_ids(actions))
@@ -53,9 +53,10 @@ async def plan_steps(
     *,
     overwrite: bool = False,
 ) -> AsyncIterator[tuple[UndoStep, bool]]:
-    """Yield a step for each action that the caller may know of, and whether the draft accepts it.
+    """Yield a step for each action visible to the caller, and whether the draft accepts it.
 
-    `actions` are standing ones, the newest first. The step is still open while it is yielded.
+    `actions` must still be in effect and sorted newest first. A step is still open while it is
+    yielded.
     """
     if not actions:
         return
@@ -87,7 +88,7 @@ def _subject_ids(actions: Sequence[ModeratorAction]) -> set[int]:
 
 
 def _is_visible(draft: UndoDraft, action: ModeratorAction) -> bool:
-    """Return whether the caller may know of an action: it is in no channel that they lack."""
+    """Return whether the caller can see an action, based on the channels it affects."""
     ids = [action.target_id or 0]
     if action.action_type == AuditAction.MESSAGE_DELETE:
         ids = [*draft.message_counts.get(action.id, ())]
@@ -138,11 +139,11 @@ async def _revert_effect(step: UndoStep, effect: Effect) -> None:
 
 
 def _check_messages(step: UndoStep, counts: Mapping[int, int]) -> None:
-    """Report the kept messages of an action. Restoring needs the right that deleted them."""
+    """Report an action's retained messages. Restoring needs the same permission as deleting."""
     action = step.action
     if action.action_type == AuditAction.MEMBER_BAN_ADD:
         allowed = step.has_permission(P.BAN_MEMBERS)
-    elif action.action_type == AuditAction.MEMBER_KICK:  # Out of the raid queue.
+    elif action.action_type == AuditAction.MEMBER_KICK:  # A kick from the raid queue.
         allowed = step.has_permission(P.KICK_MEMBERS)
     else:
         allowed = all(step.has_permission(P.MANAGE_MESSAGES, channel_id) for channel_id in counts)

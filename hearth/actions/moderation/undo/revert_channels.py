@@ -1,4 +1,4 @@
-"""Takes back effects on channels: deletion, creation, fields and overwrites."""
+"""Reverts channel effects: deletion, creation, field changes and overwrites."""
 
 from msgspec.structs import replace
 
@@ -30,11 +30,11 @@ from hearth.core.moderation.undo.models import (
 from hearth.core.permissions import P
 
 MESSAGE_SCAN_LIMIT = 100
-"""Messages of a created channel that are searched for other authors."""
+"""How many messages in a created channel are scanned for other authors."""
 
 
 def restore_channel(step: UndoStep, effect: ChannelDeleted) -> None:
-    """Bring a deleted channel or thread back. If its category is gone or full, it has none."""
+    """Restore a deleted channel or thread, without a category if that is gone or full."""
     draft, id = step.draft, effect.id
     channel = draft.deleted.get(id)
     if channel is None:
@@ -58,7 +58,7 @@ def restore_channel(step: UndoStep, effect: ChannelDeleted) -> None:
 
 
 async def delete_created_channel(step: UndoStep, effect: ChannelCreated) -> None:
-    """Delete a created channel, which stays restorable. Use by others counts as a later change."""
+    """Soft-delete a created channel. Use by others counts as a conflicting change."""
     draft, id, guild_id = step.draft, effect.id, step.scope.guild.id
     channel, guild = draft.channels.get(id), draft.guild.get(guild_id)
     assert guild is not None
@@ -83,7 +83,7 @@ async def delete_created_channel(step: UndoStep, effect: ChannelCreated) -> None
 
 
 def revert_channel_field(step: UndoStep, effect: FieldChanged) -> None:
-    """Give a field of a channel its old value."""
+    """Revert a channel field to its old value."""
     id, field = effect.id, effect.field
     channel = step.draft.channel(id)
     parent_id = effect.old if field == "parent_id" else None
@@ -106,7 +106,7 @@ def revert_channel_field(step: UndoStep, effect: FieldChanged) -> None:
 
 
 def revert_guild_field(step: UndoStep, effect: FieldChanged) -> None:
-    """Give a restored channel its job in the guild again, such as that of the system channel."""
+    """Point a guild setting, such as the system channel, back at a restored channel."""
     guild = step.draft.guild.get(effect.id)
     assert guild is not None
     current = getattr(guild, effect.field)
@@ -122,7 +122,7 @@ def revert_guild_field(step: UndoStep, effect: FieldChanged) -> None:
 
 
 def revert_overwrite(step: UndoStep, effect: OverwriteChanged) -> None:
-    """Set back the permissions that the action changed in an overwrite. Others stay."""
+    """Revert only the permission bits that the action changed in an overwrite."""
     draft, target = step.draft, effect.old or effect.new
     assert target is not None
     channel, stored = draft.channel(effect.channel_id), draft.stored_channel(effect.channel_id)
@@ -160,7 +160,7 @@ def revert_overwrite(step: UndoStep, effect: OverwriteChanged) -> None:
 
 
 def _merge_bits(base: Overwrite, other: Overwrite, mask: int) -> Overwrite:
-    """Return `base` with the permissions `mask` as `other` has them."""
+    """Return `base` with the bits in `mask` copied from `other`."""
     allow, deny = base.allow & ~mask | other.allow & mask, base.deny & ~mask | other.deny & mask
     return replace(base, allow=allow, deny=deny)
 

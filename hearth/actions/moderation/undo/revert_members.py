@@ -1,4 +1,4 @@
-"""Takes back effects on people: bans, removals, timeouts and nicknames."""
+"""Reverts member effects: bans, removals, timeouts and nicknames."""
 
 from collections import defaultdict
 
@@ -28,7 +28,7 @@ FIELD_PERMISSIONS = {
     "mute": P.MUTE_MEMBERS,
     "deaf": P.DEAFEN_MEMBERS,
 }
-"""The permission for each of `core.effects.MEMBER_FIELDS`."""
+"""The permission required to change each of `MEMBER_FIELDS`."""
 
 
 def revert_ban(step: UndoStep, effect: BanChanged) -> None:
@@ -52,9 +52,9 @@ def revert_ban(step: UndoStep, effect: BanChanged) -> None:
 
 
 def restore_members(step: UndoStep, effect: MembersRemoved) -> None:
-    """Make removed people members again, with their roles, names, images and dates of joining.
+    """Restore removed members with their roles, nicknames, images and join dates.
 
-    Nothing is kept of bots, of deleted accounts, and of people who came back and left on their own.
+    Nothing is retained for bots, deleted accounts, or users who rejoined and then left voluntarily.
     """
     users: defaultdict[EffectStatus, list[int]] = defaultdict(list)
     lost: defaultdict[int, list[OverwriteChanged]] = defaultdict(list)
@@ -89,9 +89,9 @@ def _restore_member(step: UndoStep, saved: Member, lost: list[OverwriteChanged])
     if current is None and saved.temporary and not roles:
         return "gone"
     if draft.bans.get(user_id) is not None:
-        # Only the undo of that ban, or an unban, lets the person in.
+        # Only the undo of that ban, or an unban, lets the user in.
         return "changed"
-    # Moderators can correct their own recent mistake without the right to give roles.
+    # Moderators can correct their own recent mistakes without MANAGE_ROLES.
     age_ms = step.scope.runtime.wall_ms() - created_ms(action.id)
     own = action.user_id == step.scope.caller.user_id and age_ms < HOUR_S * 1000
     needs = P.BAN_MEMBERS if action.action_type == AuditAction.MEMBER_BAN_ADD else P.KICK_MEMBERS
@@ -117,7 +117,7 @@ def _restore_member(step: UndoStep, saved: Member, lost: list[OverwriteChanged])
 
 
 def revert_member_field(step: UndoStep, effect: FieldChanged) -> None:
-    """Set back the timeout, the nickname or the voice state that a moderator gave a member."""
+    """Revert a timeout, nickname, mute or deafen that a moderator applied."""
     id, field, old, new = effect.id, effect.field, effect.old, effect.new
     member = step.draft.members.get(id)
     status: EffectStatus = "gone" if member is None else "done"

@@ -1,4 +1,4 @@
-"""Takes back effects on roles: deletion, creation, fields, and the members who have them."""
+"""Reverts role effects: deletion, creation, field changes and assignments."""
 
 from collections import defaultdict
 
@@ -26,13 +26,13 @@ from hearth.runtime.moderation.undo import icon_path
 
 
 def _can_manage(step: UndoStep, role: Role) -> bool:
-    """Return whether the caller may change a role, both as it is stored and as it is given."""
+    """Return whether the caller can manage both the stored and the given version of a role."""
     stored = step.draft.roles.stored.get(role.id, role)
     return step.has_permission(P.MANAGE_ROLES) and step.outranks(role) and step.outranks(stored)
 
 
 def restore_role(step: UndoStep, effect: RoleDeleted) -> None:
-    """Bring a deleted role back under its ID. The caller needs all of its permissions."""
+    """Restore a deleted role with its original ID. The caller needs all of its permissions."""
     role, roles = effect.role, step.draft.roles
     status: EffectStatus = "done"
     if roles.get(role.id) is None:
@@ -40,13 +40,13 @@ def restore_role(step: UndoStep, effect: RoleDeleted) -> None:
         status = step.get_status(allowed=allowed, fits=len(roles.all()) < MAX_GUILD_ROLES)
     step.report("role_deleted", status, role.id, name=role.name)
     if status != "done":
-        # Also if it is refused: the step is dropped then, and its other effects show the role.
+        # Add it even if forbidden: the step is then discarded, but its other effects need the role.
         roles.put(role.id, role)
         _restore_icon(step, role.id)
 
 
 def delete_created_role(step: UndoStep, effect: RoleCreated) -> None:
-    """Delete a created role, which stays restorable. Use by others counts as a later change."""
+    """Delete a created role, reversibly. Use by others counts as a conflicting change."""
     draft, id = step.draft, effect.id
     role = draft.roles.get(id)
     if role is None:
@@ -67,7 +67,7 @@ def delete_created_role(step: UndoStep, effect: RoleCreated) -> None:
 
 
 def revert_role_field(step: UndoStep, effect: FieldChanged) -> None:
-    """Give a field of a role its old value. Of the permissions, only changed ones are set back."""
+    """Revert a role field. For permissions, only the changed bits are reverted."""
     id, field = effect.id, effect.field
     role = step.draft.roles.get(id)
     old, new = effect.old, effect.new
@@ -97,7 +97,7 @@ def revert_role_field(step: UndoStep, effect: FieldChanged) -> None:
 
 
 def _restore_icon(step: UndoStep, role_id: int) -> None:
-    """Put back the icon that the action kept. An asset without a blob removes the present one."""
+    """Restore the retained icon. An asset without a blob removes the current one."""
     path = icon_path(role_id)
     none = Asset(path=path, hash=None, blob=b"", type="", role_id=role_id)
     step.draft.images.put(path, step.images.get(path, none))
@@ -117,7 +117,7 @@ def revert_holders(step: UndoStep, effect: HoldersChanged) -> None:
         elif (id in member.roles) != effect.given:
             status = "done"
         else:
-            # Somebody who has left and joined again started without roles.
+            # Someone who has left and joined again started without roles.
             rejoined = member.joined_at_ms > created_ms(step.action.id)
             changed = rejoined or step.conflicts_with([role_holder_key(id, user_id)])
             status = step.get_status(allowed=allowed, changed=changed)

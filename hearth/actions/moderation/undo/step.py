@@ -1,7 +1,7 @@
-"""One action while it is taken back in a draft, and the rights that the caller has for that.
+"""The state of one action while it is being reverted in a draft.
 
-Rights are those that the caller has now, in the guild as it is stored. No step of an undo can
-therefore give the caller the right to a later step.
+Permissions are checked against the stored guild, not the draft, so no step can grant the caller the
+permission for a later step.
 """
 
 from collections.abc import Hashable, Iterable, Mapping
@@ -20,26 +20,26 @@ from hearth.runtime.scopes import GuildScope
 
 
 def action_conflict_keys(action: ModeratorAction) -> list[Hashable]:
-    """Return the spots of an action, and its target, which a creation collides with."""
+    """Return an action's conflict keys, plus its target ID, which conflicts with a creation."""
     keys = [key for effect in action.effects for key in conflict_keys(effect)]
     return keys if action.target_id is None else [action.target_id, *keys]
 
 
 class LaterChanges:
-    """The standing actions that came after the one that is taken back."""
+    """Tracks actions still in effect that are newer than the one being reverted."""
 
     def __init__(self) -> None:
         self.users_by_key: dict[Hashable, set[int | None]] = {}
-        """The users who touched each spot (`core.effects.spots_of`)."""
+        """The users who modified each key. See `conflict_keys`."""
 
     def record(self, user_id: int | None, keys: Iterable[Hashable]) -> None:
-        """Remember that a user has touched these spots."""
+        """Record that a user modified these keys."""
         for key in keys:
             self.users_by_key.setdefault(key, set()).add(user_id)
 
 
 class UndoStep:
-    """Collects how each effect of `action` stands. `overwrite` lets it pass later changes."""
+    """Collects the status of each effect of `action`. `overwrite` ignores later changes."""
 
     def __init__(
         self,
@@ -61,24 +61,28 @@ class UndoStep:
         """The images that the action removed, by path."""
         self.effects: list[UndoEffectObject] = []
         self.used_permissions = 0
-        """The permissions that the step has asked for."""
+        """The permissions that this step has checked."""
 
     @property
     def is_blocked(self) -> bool:
-        """Whether the action must stay whole. Half a role, without its overwrites, would leak."""
+        """Whether the whole step must be dropped.
+
+        A role without its overwrites would leak access.
+        """
         return any(effect.outlook in ("forbidden", "limit") for effect in self.effects)
 
     @property
     def has_conflict(self) -> bool:
-        """Whether an effect stays because of a later change."""
+        """Whether a later change prevents reverting an effect."""
         return any(effect.outlook == "changed" for effect in self.effects)
 
     @property
     def is_complete(self) -> bool:
-        """Whether nothing of the action is left for a later undo.
+        """Whether nothing of the action remains to be undone.
 
-        An effect that only seems gone returns when a later action is undone. Otherwise, a moderator
-        could give a permission, take it away, and undo the first action to hide it from an undo.
+        An effect that appears to be gone can return when a later action is undone. Without this
+        check, a moderator could grant a permission, revoke it, and undo the grant to hide it from a
+        later undo.
         """
         action, later = self.action, self._later.users_by_key
         statuses = {effect.outlook for effect in self.effects}
@@ -93,14 +97,14 @@ class UndoStep:
         return not self.has_conflict
 
     def conflicts_with(self, keys: Iterable[Hashable]) -> bool:
-        """Return whether somebody else has touched one of these spots since."""
+        """Return whether another user has since modified any of these keys."""
         own = {self.action.user_id}
         return any(self._later.users_by_key.get(key, own) - own for key in keys)
 
     def get_status(
         self, *, allowed: bool, changed: bool = False, fits: bool = True
     ) -> EffectStatus:
-        """Return the outlook of an effect that is still there."""
+        """Return the status of an effect that is still in place."""
         if not allowed:
             return "forbidden"
         if changed and not self.overwrite:
@@ -108,14 +112,14 @@ class UndoStep:
         return "ready" if fits else "limit"
 
     def report(self, kind: str, status: EffectStatus, id: int, **fields: Any) -> bool:
-        """Note an effect for the reply; return whether it is to be taken back."""
+        """Add an effect to the response. Return whether it should be reverted."""
         self.effects.append(UndoEffectObject(kind=kind, outlook=status, id=str(id), **fields))
         return status == "ready"
 
     def report_users(
         self, kind: str, users: Mapping[EffectStatus, list[int]], id: int, **fields: Any
     ) -> None:
-        """Note an effect on many members, once for each outlook."""
+        """Report an effect on many members, grouped by status."""
         for status, ids in users.items():
             only = {"user_id": str(ids[0])} if len(ids) == 1 else {}
             self.report(kind, status, id, count=len(ids), **only, **fields)
@@ -134,7 +138,9 @@ class UndoStep:
         return me is None or outranks(self.scope.snapshot, me, target)
 
     def describe_channel(self, channel: Channel | None) -> dict[str, Any]:
-        """Return the name and type of a channel for the reply, if the caller sees the channel."""
+        """Return the name and type of a channel for the response, if the caller sees the
+        channel.
+        """
         if channel is None or not self.has_permission(0, channel.id):
             return {}
         return {"name": channel.name, "channel_type": channel.type}

@@ -1,4 +1,4 @@
-"""Devices that get notifications while no client is open. A device belongs to its login."""
+"""Push device registration. A device is tied to the login session that registered it."""
 
 import asyncio
 import base64
@@ -40,11 +40,11 @@ AUTH_BYTES = 16
 """Length of the secret in a browser's subscription (RFC 8291)."""
 
 RESULT_FLUSH_DELAY_S = 2.0
-"""Delay before results are stored, so that many are written at once."""
+"""How long delivery results are buffered, so that they are written in batches."""
 
 
 async def load_devices(runtime: Runtime, user_id: int) -> list[Device]:
-    """Return the devices of a person that this server has a way to."""
+    """Return the user's devices for which this server has a transport."""
     found = [
         _decrypt_device(runtime, each) for each in await runtime.metadata.list_devices(user_id)
     ]
@@ -63,18 +63,18 @@ async def delete_device(runtime: Runtime, device: Device) -> None:
 
 
 class DeliveryRecorder:
-    """Stores the last result of sending to each device, a few seconds later."""
+    """Buffers and stores the latest delivery result for each device."""
 
     def __init__(self, runtime: Runtime) -> None:
         self._runtime = runtime
         self._pending: dict[int, tuple[Device, DeliveryResult, int]] = {}
 
     def wrap(self, transport: PushTransport) -> PushTransport:
-        """Return a way whose results are stored."""
+        """Wrap a transport so that its results are recorded."""
         return _RecordingTransport(self, transport)
 
     def add(self, device: Device, delivery: DeliveryResult) -> None:
-        """Store a result soon."""
+        """Buffer a result for the next flush."""
         if delivery.result == "gone":
             return
         if not self._pending:
@@ -99,8 +99,6 @@ class DeliveryRecorder:
 
 
 class _RecordingTransport(Struct):
-    """A way whose results are stored."""
-
     recorder: DeliveryRecorder
     transport: PushTransport
 
@@ -113,7 +111,7 @@ class _RecordingTransport(Struct):
 
 @operation("GET", "/users/@me/devices")
 async def list_devices(scope: HumanScope) -> DevicesObject:
-    """Return the caller's devices, and the key with which browsers subscribe."""
+    """List the caller's devices, and return the VAPID key that browsers subscribe with."""
     runtime, me = scope.runtime, scope.caller.user_id
     uses = await runtime.metadata.get_device_uses(me)
     devices = await runtime.metadata.list_devices(me)
@@ -125,9 +123,9 @@ async def list_devices(scope: HumanScope) -> DevicesObject:
 
 @operation("POST", "/users/@me/devices", rate=Rate(30, per=60), status=204, commits=True)
 async def register_device(scope: HumanScope, body: DevicePost) -> None:
-    """Send notifications to a device as long as the caller's login lasts.
+    """Register a device for push notifications until the caller's session ends.
 
-    Clients register again at each start. The same address then stays one device.
+    Registration is idempotent, so clients repeat it on every start.
     """
     runtime, me = scope.runtime, scope.caller.user_id
     _validate_device(body)
@@ -151,14 +149,14 @@ async def register_device(scope: HumanScope, body: DevicePost) -> None:
     )
     evicted: list[StoredDevice] = []
     if body.provider == "web_push":
-        # A browser has one address for all who use it. It belongs to the last one who logged in.
+        # All accounts in a browser share one push endpoint. The latest login takes it over.
         evicted = [
             each
             for each in await runtime.metadata.list_devices_by_address(address_hash)
             if each.user_id != me
         ]
     if existing is not None and not evicted:
-        # Sealing gives other bytes each time. Write only if something else has changed.
+        # Encryption is randomized, so ignore the ciphertext when checking for changes.
         same_auth = unseal(key, f"auth {id}", existing.auth) == keys.auth.encode()
         if same_auth and existing == replace(device, address=existing.address, auth=existing.auth):
             return
@@ -190,7 +188,7 @@ async def notify_my_devices(scope: HumanScope) -> list[DeviceTestObject]:
 
 
 async def send_test_notification(runtime: Runtime, user_id: int) -> list[DeviceTestObject]:
-    """Send a test notification to each device of a person, and return the results."""
+    """Send a test notification to each device of a user, and return the results."""
     texts = await texts_for(runtime, user_id)
     notification = Notification(
         tag="test",
@@ -229,7 +227,7 @@ async def _test_device(
 
 
 def _decrypt_device(runtime: Runtime, stored: StoredDevice) -> Device | None:
-    """Return a device with its secrets, or None if they were sealed with another key."""
+    """Return a device with its secrets, or None if they were encrypted with another key."""
     key = runtime.settings.key
     address = unseal(key, f"device {stored.id}", stored.address)
     auth = unseal(key, f"auth {stored.id}", stored.auth)
@@ -251,7 +249,7 @@ def _hash_address(runtime: Runtime, provider: str, address: str) -> bytes:
 
 
 def _validate_device(body: DevicePost) -> None:
-    """Refuse addresses and keys that no push service gives out."""
+    """Reject malformed push endpoints and keys."""
     if body.provider != "gcm" and not _is_url(body.token):
         raise invalid_form((("token",), "URL_TYPE_INVALID_URL", "Not a well formed URL."))
     if body.keys:
@@ -281,7 +279,7 @@ def _is_url(text: str) -> bool:
 
 
 def _decode_base64url(text: str) -> bytes:
-    """Return the content of base64url text; nothing for other text."""
+    """Decode base64url, returning empty bytes for invalid input."""
     try:
         padded = text.rstrip("=") + "=" * (-len(text.rstrip("=")) % 4)
         return base64.b64decode(padded, altchars=b"-_", validate=True)

@@ -1,4 +1,4 @@
-"""Knows which notifications a person's devices show, so that a new one can replace them."""
+"""Groups notifications by channel, so that a new one replaces the one a device is showing."""
 
 from collections.abc import Callable, Iterable
 
@@ -18,34 +18,31 @@ from hearth.core.notifications.push.ports import Notification
 from hearth.runtime.runtime import Runtime
 
 SOUND_INTERVAL_MS = 30_000
-"""Time between two sounds for one channel."""
+"""Minimum time between sounds for one channel."""
 
 URGENT_INTERVAL_MS, MIN_INTERVAL_MS, MAX_INTERVAL_MS = 1_000, 15_000, 1_800_000
-"""Time between two notifications of one channel: for mentions and DMs, and for other messages.
+"""Minimum time between a channel's notifications: for mentions and DMs, and for other messages.
 
-The latter doubles each time, up to a limit, as long as the person reads nothing.
+The latter doubles each time, up to the maximum, until the user reads the channel.
 """
 
 ROUNDING_MS = 5_000
-"""Times of later notifications are multiples of this, so that many people share one."""
+"""Due times are rounded up to this, so that many users share a batch."""
 
 BURST_WINDOW_MS = 60_000
 BURST_CHANNELS = 3
-"""Channels of communities that notify on their own within `BURST_WINDOW_MS`.
-
-More are put together.
-"""
+"""Guild channels that can notify separately within `BURST_WINDOW_MS` before being merged."""
 
 KINDS_BY_URGENCY: tuple[NotificationKind, ...] = ("call", "dm", "mention", "message")
-"""The kinds of notifications, the most urgent first."""
+"""The kinds of notifications, most urgent first."""
 
 
 NotificationRenderer = Callable[[MessageExcerpt], Notification]
-"""Returns a notification with the present text of its newest message."""
+"""Renders a notification from the current text of its newest message."""
 
 
 class NotificationGroup(Struct, eq=False, kw_only=True):
-    """The notification of one channel, as far as it stands for messages that were not read."""
+    """The unread messages that one channel's notification represents."""
 
     guild_id: int
     last_id: int = 0
@@ -56,13 +53,13 @@ class NotificationGroup(Struct, eq=False, kw_only=True):
     sent_ms: int = 0
     sound_ms: int = 0
     tags: tuple[str, ...] = ()
-    """The notifications that tell of its messages: one of its own, that of a burst, or both."""
+    """The notifications that cover these messages: the channel's own, a burst, or both."""
     delivered: bool = False
     """Whether some device shows it."""
 
 
 class NotificationGrouper:
-    """The notifications of all people by channel."""
+    """Tracks notification groups by user and channel."""
 
     def __init__(self, runtime: Runtime) -> None:
         self._runtime = runtime
@@ -72,10 +69,10 @@ class NotificationGrouper:
     def next_allowed_ms(
         self, user_id: int, location: tuple[int, int], kinds: Iterable[NotificationKind]
     ) -> int:
-        """Return when a channel may notify a person again in epoch milliseconds.
+        """Return when a channel may next notify a user, in epoch milliseconds.
 
-        `location` is the guild or 0, and the channel. Channels that share a notification wait for
-        each other.
+        `location` is the guild ID (or 0) and the channel ID. Channels in a burst share one
+        interval.
         """
         guild_id, channel_id = location
         now_ms = self._runtime.wall_ms()
@@ -102,7 +99,7 @@ class NotificationGrouper:
         *,
         text: bool,
     ) -> NotificationRenderer:
-        """Note `count` more messages of a channel, and return their notification without text."""
+        """Add `count` messages to a channel's group, and return its notification renderer."""
         now_ms = self._runtime.wall_ms()
         groups = self._groups.setdefault(user_id, {})
         group = groups.get(location.channel_id)
@@ -143,22 +140,22 @@ class NotificationGrouper:
         )
 
     def mark_delivered(self, user_id: int, tag: str) -> None:
-        """Note that a device shows a notification, for all channels that share it."""
+        """Record that a device shows a notification, for all channels that share it."""
         for group in self._groups.get(user_id, {}).values():
             if tag in group.tags:
                 group.delivered = True
 
     def has_unread(self, user_id: int, tag: str) -> bool:
-        """Return whether a notification still stands for messages that were not read."""
+        """Return whether a notification still represents unread messages."""
         return any(tag in group.tags for group in self._groups.get(user_id, {}).values())
 
     def mark_read(
         self, user_id: int, channel_id: int, message_id: int
     ) -> tuple[tuple[str, ...], bool] | None:
-        """Forget the notifications of a channel that was read up to a message.
+        """Remove a channel's group once it has been read up to `message_id`.
 
-        Return their tags without the one that other channels share, and whether some device shows
-        them. Return None if they stand for newer messages.
+        Return the tags that no other channel shares, and whether any device shows them. Return None
+        if the group has newer messages.
         """
         groups = self._groups.get(user_id)
         group = None if groups is None else groups.get(channel_id)
@@ -176,7 +173,7 @@ class NotificationGrouper:
         return tags, group.delivered
 
     def badge_count(self, user_id: int) -> int:
-        """Return the number of unread mentions and DMs that a person was notified of."""
+        """Return the number of unread mentions and DMs that a user was notified of."""
         return sum(group.urgent for group in self._groups.get(user_id, {}).values())
 
     def prune(self, since_ms: int) -> None:
@@ -204,7 +201,7 @@ def _last_sent_ms(group: NotificationGroup, now_ms: int) -> int:
 
 
 def _throttle_sound(group: NotificationGroup, now_ms: int) -> bool:
-    """Return whether a channel made a sound just before; otherwise it makes one now."""
+    """Return True if the group played a sound recently. Otherwise, record that it plays one now."""
     if 0 <= now_ms - group.sound_ms < SOUND_INTERVAL_MS:
         return True
     group.sound_ms = now_ms

@@ -1,7 +1,7 @@
-"""Sends notifications to the devices of people, each push service at its own pace.
+"""Delivers notifications to devices, with a separate queue for each push service.
 
-A person has one waiting notification for each tag. A newer one takes its place, so a slow service
-never makes a queue longer than the channels with news.
+A user has at most one pending notification per tag, and a newer one replaces it. A slow service's
+queue is therefore bounded by the number of channels with new messages.
 """
 
 import asyncio
@@ -26,38 +26,39 @@ from hearth.runtime.runtime import Runtime
 logger = logging.getLogger(__name__)
 
 MAX_CONCURRENT_LOOKUPS = 8
-"""Maximum people whose devices are read at the same time."""
+"""Maximum number of concurrent device lookups."""
 
 MAX_REQUESTS_PER_SERVICE = 16
-"""Maximum requests to one push service at the same time, for each node that sends."""
+"""Maximum number of concurrent requests to one push service, per sending node."""
 
 MAX_REQUESTS_PER_USER = 4
-"""Maximum requests to one push service at the same time for the devices of one person."""
+"""Maximum number of concurrent requests to one push service for one user's devices."""
 
 SEND_TIMEOUT_S = 30.0
-"""Time for one request. Ways have shorter timeouts of their own."""
+"""Overall request timeout. Transports have shorter timeouts of their own."""
 
 CLOSE_TIMEOUT_S = 2.0
-"""Time for running requests to finish when the server stops."""
+"""Grace period for in-flight requests at shutdown."""
 
 INITIAL_BACKOFF_S, MAX_BACKOFF_S = 5.0, 900.0
-"""The delay before the second try, which doubles with each further one, and its limit."""
+"""Bounds of the exponential retry backoff."""
 
 MAX_ATTEMPTS = 9
-"""Tries before a notification fails: about an hour."""
+"""Delivery attempts per notification, spanning about an hour."""
 
 MAX_POSTS = 20
-"""Maximum messages of a notification whose outcome is kept. Older ones only count."""
+"""Messages per notification whose outcome is logged. Older ones are only counted."""
 
 Outcome = Literal["sent", "waiting", "failed", "no_device"]
 
 
 class PushJob(Struct, eq=False, kw_only=True):
-    """A notification on its way to one person, with the messages that it stands for.
+    """A notification being delivered to one user, with the messages it represents.
 
-    `device_ids` names the devices that still lack it after a failure; None means all. `settled` is
-    set once a device has it. `journal_row` is the journal row of its oldest message, 0 if a crash
-    may forget it. `render` writes it again if the newest message was edited since `edited_ms`.
+    `device_ids` limits a retry to the devices that failed; None means all. `settled` is set once
+    any device has received it. `journal_row` is the row of its oldest message, or 0 if it need not
+    be replayed after a crash. `render` rebuilds it if the newest message was edited after
+    `edited_ms`.
     """
 
     user_id: int
@@ -77,12 +78,11 @@ class PushJob(Struct, eq=False, kw_only=True):
 
 
 class ServiceQueue(Struct, eq=False):
-    """The requests that wait for one push service, by device and tag."""
+    """The pending requests for one push service, by device and tag."""
 
     waiting: dict[tuple[int, str], tuple[Device, PushJob]] = {}
     in_flight: dict[tuple[int, str], int] = {}
-    """Requests that run, with their person. Another one with the same tag waits, so that the newest
-    arrives last."""
+    """The user ID of each running request. One per tag, so that the newest arrives last."""
     running: int = 0
 
     def next_request(self) -> tuple[int, str] | None:
@@ -99,13 +99,13 @@ class ServiceQueue(Struct, eq=False):
 
 
 OutcomeCallback = Callable[[PushJob, Outcome, str, str], None]
-"""Called with the outcome of a parcel, the way, and a reason in words."""
+"""Called with a job, its outcome, the transport name and a human-readable reason."""
 
 RetryPredicate = Callable[[PushJob], Awaitable[bool]]
-"""Returns whether a notification that could not be sent is still wanted."""
+"""Returns whether a failed notification is still relevant."""
 
 RefreshCallback = Callable[[PushJob], Awaitable[bool]]
-"""Gives a notification the present text just before it is sent. Returns whether to send it."""
+"""Refreshes a notification's text just before sending. Returns whether to send it."""
 
 
 _DROPPED = DeliveryResult(result="refused")
@@ -113,7 +113,7 @@ _DROPPED = DeliveryResult(result="refused")
 
 
 class PushOutbox:
-    """All notifications on their way."""
+    """Queues, sends and retries push notifications."""
 
     def __init__(
         self,
@@ -128,22 +128,22 @@ class PushOutbox:
         self._refresh = refresh
         self._trays = TrayTracker()
         self._logged_out: set[int] = set()
-        """People who logged out on some device since `idle` was set."""
+        """Users who logged out on some device since `idle` was set."""
         self._waiting: dict[tuple[int, str], PushJob] = {}
         self._lookups = 0
         self._queues: dict[tuple[str, str], ServiceQueue] = {}
         self._sending: set[PushJob] = set()
         self._newest: dict[tuple[int, str], PushJob] = {}
-        """The last notification of each person and tag, until it is sent or has failed."""
+        """The last notification of each user and tag, until it is sent or has failed."""
         self._retries: dict[tuple[int, str], tuple[asyncio.TimerHandle, PushJob]] = {}
         self._closed = False
         self.idle = asyncio.Event()
-        """Set while nothing is being sent. Notifications that wait for another try do not count."""
+        """Set while nothing is being sent. Scheduled retries do not count."""
         self.idle.set()
 
     @property
     def size(self) -> int:
-        """The number of notifications that wait or are being sent."""
+        """The number of queued and in-flight notifications."""
         return len(self._waiting) + len(self._sending)
 
     def oldest_journal_row(self) -> int | None:
@@ -156,7 +156,7 @@ class PushOutbox:
         return min(rows, default=None)
 
     def put(self, job: PushJob) -> None:
-        """Send a notification as soon as possible, instead of an older one with the same tag."""
+        """Queue a notification, replacing any older one with the same tag."""
         key = job.user_id, job.notification.tag
         for old in self.cancel(*key):
             _merge_jobs(old, job)
@@ -180,21 +180,21 @@ class PushOutbox:
         return canceled
 
     def _finish(self, job: PushJob) -> None:
-        """Forget a notification that is not on its way any more."""
+        """Stop tracking a job that is no longer in flight."""
         self._sending.discard(job)
         key = job.user_id, job.notification.tag
         if self._newest.get(key) is job:
             del self._newest[key]
 
     def on_logout(self, user_id: int) -> None:
-        """Read a person's devices again before anything more is sent to them."""
+        """Reload a user's devices before sending anything else to them."""
         if not self.idle.is_set():
             self._logged_out.add(user_id)
 
     async def close(self) -> None:
-        """Send nothing more, and wait a moment for requests that run.
+        """Stop sending, and briefly wait for in-flight requests.
 
-        The next start sends what is left, because `oldest_journal_row` still counts it.
+        Unsent jobs still count toward `oldest_journal_row`, so the next startup resends them.
         """
         self._closed = True
         for _ in range(int(CLOSE_TIMEOUT_S / 0.02)):
@@ -203,7 +203,7 @@ class PushOutbox:
             await asyncio.sleep(0.02)
 
     async def _run_lookups(self) -> None:
-        """Find the devices of people, one after another."""
+        """Look up the devices for queued jobs, one at a time."""
         try:
             while self._waiting and not self._closed:
                 key = next(iter(self._waiting))
@@ -242,7 +242,7 @@ class PushOutbox:
                 self._runtime.tasks.start(self._drain_queue(device.way, queue), name="push")
 
     async def _drain_queue(self, transport: str, queue: ServiceQueue) -> None:
-        """Send the requests of a lane, one after another."""
+        """Send a service's queued requests, one at a time."""
         try:
             while not self._closed and (key := queue.next_request()) is not None:
                 device, job = queue.waiting.pop(key)
@@ -259,7 +259,7 @@ class PushOutbox:
                 if delivery.result == "gone":
                     with suppress(
                         ApiError
-                    ):  # Nothing can be stored. The next notification tries again.
+                    ):  # Storage is unavailable. The next notification retries.
                         await delete_device(self._runtime, device)
                 self._finish_device(job)
         finally:
@@ -301,7 +301,7 @@ class PushOutbox:
             return DeliveryResult(result="refused", reason=DELIVERY_ERRORS["server_error"])
 
     def _finish_device(self, job: PushJob) -> None:
-        """Count one device as done. After the last one, tell the outcome or plan another try."""
+        """Mark one device as done. After the last one, report the outcome or schedule a retry."""
         job.pending_devices -= 1
         if job.pending_devices:
             return
@@ -309,7 +309,7 @@ class PushOutbox:
         newest = self._newest.get(key)
         self._finish(job)
         if job.retry_device_ids and newest is not job:
-            # A newer notification stands for all messages, and goes to all devices.
+            # A newer notification covers all messages and goes to all devices.
             newest = newest or (self._retries[key][1] if key in self._retries else None)
             if newest is not None and not newest.settled:
                 _merge_jobs(job, newest)
@@ -321,7 +321,7 @@ class PushOutbox:
             self._on_outcome(job, "failed" if job.reason else "no_device", "", job.reason)
 
     def _schedule_retry(self, job: PushJob) -> None:
-        """Try again later with the devices that lack the notification."""
+        """Schedule a retry for the devices that did not receive the notification."""
         key = job.user_id, job.notification.tag
         job.attempts += 1
         if job.attempts >= MAX_ATTEMPTS:
@@ -329,7 +329,7 @@ class PushOutbox:
                 self._on_outcome(job, "failed", "", job.reason)
             return
         if not job.settled:
-            # It is saved as waiting, so the journal need not be read again for it.
+            # It is saved as waiting, so it does not need a journal replay.
             self._on_outcome(job, "waiting", "", job.reason)
         job.journal_row, job.device_ids = 0, job.retry_device_ids
         wait_s = min(INITIAL_BACKOFF_S * 2 ** (job.attempts - 1), MAX_BACKOFF_S)
@@ -360,7 +360,7 @@ class PushOutbox:
 
 
 def _merge_jobs(old: PushJob, newer: PushJob) -> None:
-    """Let a newer notification stand for the messages of an older one that nobody got."""
+    """Merge an undelivered job's messages into a newer job."""
     if old.settled:
         return
     newer.posts = [*old.posts, *newer.posts][-MAX_POSTS:]

@@ -41,7 +41,7 @@ class TrayTracker:
     def prepare(
         self, device: Device, notification: Notification, now_ms: int
     ) -> Notification | None:
-        """Return the notice to send to a device, or None if the device must not get it."""
+        """Return the notification to send to a device, or None to skip it."""
         provider = get_push_provider(device.address)
         if device.way != "web_push" and provider != "apple":
             return notification
@@ -66,7 +66,7 @@ class TrayTracker:
         return replace(notification, dismiss=others)
 
     def mark_delivered(self, device: Device, notification: Notification) -> None:
-        """Record that the push service has accepted a notice from `prepare`."""
+        """Record that the push service accepted a notification from `prepare`."""
         if (tray := self._trays.get(device.id)) is None:
             return
         for tag in (notification.tag, *dict(notification.dismiss)):

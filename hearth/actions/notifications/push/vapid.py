@@ -10,7 +10,7 @@ if TYPE_CHECKING:
     from cryptography.hazmat.primitives.asymmetric.ec import EllipticCurvePrivateKey
 
 _CURVE_ORDER = 0xFFFFFFFF00000000FFFFFFFFFFFFFFFFBCE6FAADA7179E84F3B9CAC2FC632551
-"""Number of points of the curve P-256."""
+"""The order of the P-256 curve."""
 
 POINT_BYTES = 65
 """Length of an uncompressed point."""
@@ -22,10 +22,10 @@ def vapid_private_key(secret: bytes) -> "EllipticCurvePrivateKey":
 
     A derived key needs no storage of its own, and is the same in every process and after a restore.
     """
-    # Imported here because the import takes 90 ms.
+    # Imported lazily because the import takes 90 ms.
     from cryptography.hazmat.primitives.asymmetric import ec
 
-    # 512 bits, so that no number is noticeably more frequent.
+    # Use 512 bits to make the modulo bias negligible.
     number = int.from_bytes(
         keyed_hash(secret, "vapid 1", b"") + keyed_hash(secret, "vapid 2", b""), "big"
     )
@@ -33,7 +33,7 @@ def vapid_private_key(secret: bytes) -> "EllipticCurvePrivateKey":
 
 
 def is_p256_point(data: bytes) -> bool:
-    """Return whether this is a public key of a browser: an uncompressed point of the curve."""
+    """Return whether `data` is an uncompressed P-256 point, as browser public keys are."""
     from cryptography.hazmat.primitives.asymmetric import ec
 
     try:

@@ -1,4 +1,4 @@
-"""Checks the values that a person gives to a command against the command's options."""
+"""Validates command arguments against the command's declared options."""
 
 from collections.abc import Sequence
 from typing import Annotated, Literal
@@ -17,7 +17,7 @@ Value = str | Number | bool
 
 @wire_name("GivenValue")
 class ValueInput(Struct, kw_only=True):
-    """The value of an option. `focused` marks the option that autocomplete is asked about."""
+    """An option value. `focused` marks the option being autocompleted."""
 
     type: Annotated[int, Meta(ge=1, le=11)]
     name: Name
@@ -41,7 +41,7 @@ class OptionInput(ValueInput, kw_only=True):
 
 @wire_name("GivenCommand")
 class CommandInput(Struct, kw_only=True):
-    """A command as a person runs it. `target_id` is the user or message of a menu's command."""
+    """A command invocation. `target_id` is the user or message for a context menu command."""
 
     id: Snowflake
     version: Snowflake
@@ -52,7 +52,7 @@ class CommandInput(Struct, kw_only=True):
 
 
 class Argument(Struct, gc=False, kw_only=True):
-    """A checked option as the bot gets it. IDs are text. A file is its number in the request."""
+    """A validated option as sent to the bot. IDs are strings, and a file is its upload index."""
 
     type: int
     name: str
@@ -75,10 +75,9 @@ class IdArgument(Struct, gc=False):
 
 
 class ParsedArguments:
-    """The result of the check.
+    """Parses and validates arguments.
 
-    While a person is `autocomplete`, required options can be missing, and invalid values are left
-    out.
+    During autocomplete, required options may be missing, and invalid values are dropped.
     """
 
     def __init__(
@@ -92,7 +91,7 @@ class ParsedArguments:
         self.autocomplete = autocomplete
         self.problems: list[FormProblem] = []
         self.id_arguments: list[IdArgument] = []
-        """The arguments with IDs. The caller checks that these things exist."""
+        """The arguments that hold IDs. The caller must check that their targets exist."""
         self.subcommand_path: list[str] = []
         """The names of the group and the subcommand."""
         self._focused: list[str] = []

@@ -1,4 +1,4 @@
-"""Events of application commands."""
+"""Application command events."""
 
 from typing import Any
 
@@ -11,7 +11,7 @@ from hearth.core.wire_names import wire_name
 @event("GUILD_APPLICATION_COMMAND_INDEX_UPDATE", intent=USERS_ONLY_INTENT)
 @wire_name("CommandIndexUpdate")
 class CommandIndexUpdate(Event):
-    """The commands of a guild or their permissions changed. Clients load the index again."""
+    """A guild's commands or their permissions changed. Clients reload the index."""
 
     def data(self, context: EventContext) -> Any:
         return guild_id_field(context)
@@ -20,7 +20,7 @@ class CommandIndexUpdate(Event):
 @event("APPLICATION_COMMAND_PERMISSIONS_UPDATE", to="user")
 @wire_name("CommandPermissionsUpdate")
 class CommandPermissionsUpdate(UserEvent):
-    """A guild changed the permissions of a command. Only the command's bot is told."""
+    """A guild changed a command's permissions. Sent only to the command's bot."""
 
     permissions: CommandPermissions
 

@@ -25,10 +25,10 @@ from hearth.core.validation import FormProblem
 from hearth.core.wire_names import wire_name
 
 MAX_COMMANDS_BY_TYPE = {CommandType.SLASH: 100, CommandType.USER: 15, CommandType.MESSAGE: 15}
-"""Maximum commands of an application by type: globally, and again in each guild."""
+"""Command limits per application and type, applied globally and in each guild."""
 
 MAX_COMMAND_LENGTH = 8000
-"""Maximum characters of all names, descriptions and choices of one command."""
+"""Maximum combined length of a command's names, descriptions and choices."""
 
 _TOO_LARGE = "APPLICATION_COMMAND_TOO_LARGE", f"Command exceeds maximum size ({MAX_COMMAND_LENGTH})"
 
@@ -44,16 +44,16 @@ Names = Annotated[dict[str, Name | None], Meta(max_length=100)]
 Descriptions = Annotated[
     dict[str, Annotated[str, Meta(max_length=100)] | None], Meta(max_length=100)
 ]
-"""Libraries send missing translations as null or as empty text."""
+"""Libraries send missing translations as null or as an empty string."""
 
 Number = Annotated[int, Meta(ge=-(1 << 62), le=1 << 62)] | float
-"""Larger integers could not travel between processes."""
+"""Larger integers cannot be serialized between processes."""
 
 ChannelKind = Literal[0, 1, 2, 3, 4, 5, 10, 11, 12, 13, 14, 15, 16]
 
 
 class ChoiceForm(Struct, kw_only=True):
-    """A choice of an option."""
+    """An option's choice."""
 
     name: Description
     name_localizations: Descriptions | None = None
@@ -118,7 +118,7 @@ class CommandPatch(Form, kw_only=True):
     nsfw: bool | UnsetType | None = UNSET
 
     def problems(self) -> Iterable[FormProblem]:
-        """Refuse options that are too large in any case, before they are converted and checked."""
+        """Reject obviously oversized options early, before conversion and full validation."""
         size, pending = 0, list[CommandOptionForm](self.options or ())
         while pending and size <= MAX_COMMAND_LENGTH:
             option = pending.pop()
@@ -152,15 +152,15 @@ CommandList = Annotated[list[BulkCommandForm], Meta(max_length=sum(MAX_COMMANDS_
 
 
 class CommandsQuery(Struct, kw_only=True):
-    """Query of list_application_commands."""
+    """Query parameters for list_application_commands."""
 
     with_localizations: bool = False
 
 
 class CommandIndexQuery(Struct, kw_only=True):
-    """Query of a command index. The default of `locale` is the caller's setting.
+    """Command index query. `locale` defaults to the caller's setting.
 
-    `version` is that of an index which the caller has. If it is still current, the lists are empty.
+    `version` identifies the caller's cached index. If it is still current, the lists are empty.
     """
 
     locale: Locale | None = None
@@ -190,7 +190,7 @@ class PermissionsPut(Form, kw_only=True):
             seen.add(each.id)
 
 
-# From a request to a command
+# Conversion
 
 
 def apply_command_patch(command: ApplicationCommand, form: CommandPatch) -> ApplicationCommand:
@@ -264,7 +264,7 @@ def _build_choice(kind: int, form: ChoiceForm) -> Choice:
 
 
 def coerce_option_value(kind: int, value: str | float) -> str | int | float:
-    """Return a value in the type of a string, integer or number option, as far as it can be."""
+    """Coerce a value to a string, integer or number option's type, if possible."""
     if kind == OptionType.STRING:
         return str(value)
     try:
@@ -276,9 +276,7 @@ def coerce_option_value(kind: int, value: str | float) -> str | int | float:
 
 
 def number_problem(kind: int, value: str | float) -> tuple[str, str] | None:
-    """Return the code and the message if a result of `coerce_option_value` does not fit its
-    option's type.
-    """
+    """Return the error code and message if a coerced value is invalid for its option type."""
     name, types = ("int", (int,)) if kind == OptionType.INTEGER else ("float", (int, float))
     if not isinstance(value, types) or value != value:
         return "NUMBER_TYPE_COERCE", f'Value "{str(value)[:100]}" is not {name}.'
@@ -291,7 +289,7 @@ def number_problem(kind: int, value: str | float) -> tuple[str, str] | None:
 
 
 def command_problems(command: ApplicationCommand, path: Path = ()) -> Iterator[FormProblem]:
-    """Yield everything that is wrong with a command, by the paths of its request."""
+    """Yield a command's validation errors, with their paths in the request."""
     slash = command.type == CommandType.SLASH
     yield from _text_problems(command, path, slash=slash)
     if slash and not command.description:
@@ -308,7 +306,7 @@ def command_problems(command: ApplicationCommand, path: Path = ()) -> Iterator[F
 
 
 def _is_valid_slash_name(name: str) -> bool:
-    """Return whether a name has only lowercase letters, numbers and the signs of its script."""
+    """Return whether a name has only lowercase letters, digits and combining marks."""
     return name == name.lower() and all(
         char in "-_'"
         or unicodedata.category(char)[0] in "LN"
@@ -398,7 +396,7 @@ def _value_problems(option: Option, path: Path) -> Iterator[FormProblem]:
 
 
 def _count_characters(part: ApplicationCommand | Option | Choice) -> int:
-    """Return the size of a command. Of the translations of each text, the longest counts."""
+    """Return a command's total length, counting the longest localization of each string."""
     size = _max_translation_length(part.name, part.name_localizations)
     if isinstance(part, Choice):
         return size + len(str(part.value))

@@ -12,7 +12,7 @@ from hearth.core.wire_names import wire_name
 
 
 class CommandType:
-    """Where people find a command: behind `/`, or in the menu of a user or a message."""
+    """Command types: slash commands, and user or message context menu commands."""
 
     SLASH: Final = 1
     USER: Final = 2
@@ -36,7 +36,7 @@ class OptionType:
 
 
 class TargetType:
-    """The things that an overwrite of a command can allow or deny."""
+    """The target types of a command overwrite."""
 
     ROLE: Final = 1
     USER: Final = 2
@@ -44,19 +44,19 @@ class TargetType:
 
 
 SUBCOMMAND_TYPES = frozenset({OptionType.SUBCOMMAND, OptionType.GROUP})
-"""Option types that have options in place of a value."""
+"""Option types that have options instead of a value."""
 
 CONTEXT_GUILD, CONTEXT_BOT_DM = 0, 1
-"""Discord's interaction contexts that Hearth has."""
+"""The interaction contexts that Hearth supports."""
 
 GUILD_INSTALL = 0
 """The integration type of applications that are added to guilds. Hearth has no other."""
 
 MAX_SAFE_INTEGER = (1 << 53) - 1
-"""Maximum amount of a number in an option: JavaScript cannot hold larger integers."""
+"""Maximum magnitude of a numeric option. JavaScript cannot represent larger integers."""
 
 MAX_STRING_LENGTH = 6000
-"""Maximum characters in the value of a string option."""
+"""Maximum length of the value of a string option."""
 
 Localizations = dict[str, str]
 """Texts by locale."""
@@ -94,7 +94,7 @@ class Option(Struct, frozen=True, gc=False, kw_only=True):
 
 @wire_name("Command")
 class ApplicationCommand(Struct, frozen=True, gc=False, kw_only=True):
-    """A command of an application. A global command has no `guild_id`.
+    """An application's command. A global command has no `guild_id`.
 
     `version` is a new ID after each change.
     """
@@ -153,11 +153,14 @@ class CommandSet(Struct, frozen=True, gc=False):
     version: int
 
 
-# Replies
+# Responses
 
 
 class CommandObject(Struct, gc=False, kw_only=True):
-    """A command in replies. `dm_permission` and the two fields after it are for global commands."""
+    """A command in responses.
+
+    `dm_permission` and the two fields after it are for global commands.
+    """
 
     id: str
     application_id: str
@@ -244,7 +247,7 @@ def _find_translation(texts: Mapping[str, str] | UnsetType | None, locale: str) 
 
 
 class CommandOverwriteObject(Struct, gc=False):
-    """An overwrite of a command in replies and events."""
+    """An overwrite of a command in responses and events."""
 
     id: str
     type: int
@@ -252,7 +255,7 @@ class CommandOverwriteObject(Struct, gc=False):
 
 
 def command_overwrite_object(overwrite: CommandOverwrite) -> CommandOverwriteObject:
-    """Return an overwrite for a reply, an event or the audit log."""
+    """Serialize an overwrite."""
     return CommandOverwriteObject(str(overwrite.id), overwrite.type, overwrite.permission)
 
 
@@ -266,7 +269,7 @@ class CommandPermissionsObject(Struct, gc=False, kw_only=True):
 
 
 def permissions_object(permissions: CommandPermissions) -> CommandPermissionsObject:
-    """Return the overwrites of a command for a reply or an event."""
+    """Return the overwrites of a command for a response or an event."""
     return CommandPermissionsObject(
         id=str(permissions.id),
         application_id=str(permissions.application_id),
@@ -284,7 +287,7 @@ class IndexedApplication(Struct, gc=False, kw_only=True):
 
 
 class CommandIndexObject(Struct, gc=False, kw_only=True):
-    """The commands of a guild or a DM, with the overwrites that concern the caller.
+    """The commands of a guild or a DM, with the overwrites that affect the caller.
 
     Equal `version`s mean equal content.
     """

@@ -34,7 +34,7 @@ def overwrites_for(id: int, stored: Iterable[CommandPermissions]) -> Overwrites:
 
 
 def is_installed(snapshot: Snapshot, application: Application) -> bool:
-    """Return whether an application was added to a guild or a DM, with its bot or without."""
+    """Return whether an application was added to a guild or a DM, with or without its bot."""
     return application.bot_id in snapshot.members or application.bot_id in snapshot.integrations
 
 
@@ -60,11 +60,10 @@ def is_member_allowed(
     app_overwrites: Overwrites,
     command_overwrites: Overwrites,
 ) -> bool:
-    """Return whether a member with the permissions `bits` may use a command, in some channel.
+    """Return whether a member with permissions `bits` can use a command, ignoring channels.
 
-    `needs` are the command's default permissions, `command_overwrites` its overwrites, and
-    `app_overwrites` those of its application. Only the command's own overwrites can lift its
-    default permissions.
+    `needs` is the command's default permissions. Only `command_overwrites` can override them;
+    `app_overwrites` cannot.
     """
     if bits & P.ADMINISTRATOR:
         return True

@@ -1,4 +1,4 @@
-"""Reads of application commands: a part of the `MetadataStore` port."""
+"""The `MetadataStore` queries for application commands."""
 
 from typing import Protocol
 
@@ -23,7 +23,7 @@ class CommandStore(Protocol):
         ...
 
     async def get_command_set(self, application_id: int) -> CommandSet | None:
-        """Return the summary of an application's global commands, if it has some."""
+        """Return the summary of an application's global commands, if any."""
         ...
 
     async def list_command_sets(self, guild_id: int) -> list[CommandSet]:
@@ -31,7 +31,7 @@ class CommandStore(Protocol):
         ...
 
     async def list_installed_guild_ids(self, application: Application) -> list[int]:
-        """Return the guilds that an application was added to, with its bot or without."""
+        """Return the guilds that an application was added to, with or without its bot."""
         ...
 
     async def list_command_permissions(

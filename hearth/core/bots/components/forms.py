@@ -1,4 +1,4 @@
-"""Components and modals as bots send them. The key `type` selects the Struct."""
+"""Components and modals as bots send them. The `type` key selects the Struct."""
 
 from collections.abc import Iterator, Sequence
 from enum import IntEnum
@@ -11,13 +11,13 @@ from hearth.core.serialization import Snowflake
 from hearth.core.wire_names import wire_name
 
 MAX_COMPONENTS = 40
-"""Maximum components of a version 2 message, nested ones included."""
+"""Maximum number of components of a version 2 message, nested ones included."""
 
 MAX_TEXT_LENGTH = 4000
-"""Maximum characters of a text input, and of all texts of a message together."""
+"""Maximum length of a text input, and of all text in a message combined."""
 
 MAX_VALUES = 25
-"""Maximum options of a select, and maximum values that a member chooses."""
+"""Maximum number of options of a select, and maximum values that a member chooses."""
 
 Path = tuple[str | int, ...]
 
@@ -94,7 +94,7 @@ class Button(Component, kw_only=True, tag=2):
 
 
 class SelectMenu(Component, kw_only=True):
-    """Fields of all selects. `required` counts in modals only."""
+    """Fields common to all select menus. `required` applies only in modals."""
 
     custom_id: CustomId
     placeholder: Annotated[str, Meta(max_length=150)] | None = None
@@ -105,7 +105,7 @@ class SelectMenu(Component, kw_only=True):
 
 
 class GroupOption(Struct, kw_only=True):
-    """An option of a radio group or a checkbox group. Numbers become texts."""
+    """A radio group or checkbox group option. Numbers are converted to strings."""
 
     label: CustomId | Int64
     value: CustomId | Int64
@@ -130,7 +130,7 @@ class StringSelect(SelectMenu, kw_only=True, tag=3):
 
 
 class DefaultValue(Struct, kw_only=True):
-    """A user, role or channel that is selected at first."""
+    """A preselected user, role or channel."""
 
     id: Snowflake
     type: Literal["user", "role", "channel"]
@@ -143,19 +143,19 @@ class EntitySelect(SelectMenu, kw_only=True):
 
 
 class UserSelect(EntitySelect, kw_only=True, tag=5):
-    """A select of users."""
+    """A user select menu."""
 
 
 class RoleSelect(EntitySelect, kw_only=True, tag=6):
-    """A select of roles."""
+    """A role select menu."""
 
 
 class MentionableSelect(EntitySelect, kw_only=True, tag=7):
-    """A select of users and roles."""
+    """A select menu for users and roles."""
 
 
 class ChannelSelect(EntitySelect, kw_only=True, tag=8):
-    """A select of channels, of all types unless `channel_types` names some."""
+    """A channel select menu, optionally limited to `channel_types`."""
 
     channel_types: (
         Annotated[list[Annotated[int, Meta(ge=0, le=255)]], Meta(max_length=MAX_VALUES)] | None
@@ -170,7 +170,7 @@ SELECT_ENTITY_TYPES: dict[type[EntitySelect], tuple[str, ...]] = {
     MentionableSelect: ("user", "role"),
     ChannelSelect: ("channel",),
 }
-"""The kinds of things that each select offers."""
+"""The entity types that each select menu offers."""
 
 
 class ActionRow(Component, kw_only=True, tag=1):
@@ -183,19 +183,19 @@ class ActionRow(Component, kw_only=True, tag=1):
 
 
 class TextDisplay(Component, kw_only=True, tag=10):
-    """A text with Markdown."""
+    """Markdown text."""
 
     content: Annotated[str, Meta(min_length=1, max_length=MAX_TEXT_LENGTH)]
 
 
 class UnfurledMedia(Struct, kw_only=True):
-    """A web address, or a file of the message as `attachment://NAME`."""
+    """A URL, or a message attachment as `attachment://NAME`."""
 
     url: Annotated[str, Meta(max_length=2048)]
 
 
 class Thumbnail(Component, kw_only=True, tag=11):
-    """A small image beside the texts of a section."""
+    """A small image next to a section's text."""
 
     media: UnfurledMedia
     description: AltText | None = None
@@ -204,7 +204,7 @@ class Thumbnail(Component, kw_only=True, tag=11):
 
 @wire_name("Section")
 class SectionComponent(Component, kw_only=True, tag=9):
-    """Up to three texts beside a button or a thumbnail."""
+    """Up to three text displays next to a button or thumbnail."""
 
     components: Annotated[list[TextDisplay], Meta(min_length=1, max_length=3)]
     accessory: Button | Thumbnail
@@ -225,7 +225,7 @@ class MediaGallery(Component, kw_only=True, tag=12):
 
 
 class FileDisplay(Component, kw_only=True, tag=13):
-    """A file of the message, to download."""
+    """A downloadable message attachment."""
 
     file: UnfurledMedia
     spoiler: bool | None = None
@@ -250,7 +250,7 @@ class Container(Component, kw_only=True, tag=17):
 
 
 Components = Annotated[list[ContainerChild | Container], Meta(max_length=MAX_COMPONENTS)]
-"""The field `components` of a message."""
+"""The `components` field of a message."""
 
 
 # Modals
@@ -279,7 +279,7 @@ class FileUpload(Component, kw_only=True, tag=19):
 
 
 class RadioGroup(Component, kw_only=True, tag=21):
-    """Options of which a member chooses one."""
+    """A single-choice group of options."""
 
     custom_id: CustomId
     options: Annotated[list[GroupOption], Meta(min_length=2, max_length=10)]
@@ -287,7 +287,7 @@ class RadioGroup(Component, kw_only=True, tag=21):
 
 
 class CheckboxGroup(Component, kw_only=True, tag=22):
-    """Options of which a member chooses several."""
+    """A multiple-choice group of options."""
 
     custom_id: CustomId
     options: Annotated[list[GroupOption], Meta(min_length=1, max_length=10)]
@@ -297,7 +297,7 @@ class CheckboxGroup(Component, kw_only=True, tag=22):
 
 
 class Checkbox(Component, kw_only=True, tag=23):
-    """A question with the answer yes or no."""
+    """A single checkbox."""
 
     custom_id: CustomId
     default: bool | None = None
@@ -311,7 +311,7 @@ Input = TextInput | AnySelect | FileUpload | RadioGroup | CheckboxGroup | Checkb
 
 @wire_name("Label")
 class LabelComponent(Component, kw_only=True, tag=18):
-    """An input of a modal with its name."""
+    """A modal input with its label."""
 
     label: Title
     component: Input
@@ -337,7 +337,7 @@ class Modal(Struct, kw_only=True):
 def walk_components(
     components: Sequence[Component], path: Path = ()
 ) -> Iterator[tuple[Path, Component]]:
-    """Yield all components with their paths, each before those inside it."""
+    """Yield all components with their paths, parents first."""
     for index, component in enumerate(components):
         yield from _walk_one(component, (*path, index))
 
@@ -358,7 +358,7 @@ def get_component_type(component: Component) -> ComponentType:
 
 
 def get_custom_id(component: Component) -> str | None:
-    """Return the name by which a bot knows a component. Only interactive ones have a name."""
+    """Return a component's `custom_id`. Only interactive components have one."""
     return getattr(component, "custom_id", None) or None
 
 

@@ -1,4 +1,4 @@
-"""Puts the components of a request into a new or an edited message."""
+"""Applies a request's components to a new or edited message."""
 
 from collections.abc import Iterator, Sequence
 
@@ -27,12 +27,12 @@ def with_components(
     *,
     interactive: bool = True,
 ) -> Message:
-    """Return `message` with the components of `body`, and with its flag for version 2.
+    """Return `message` with the components and the components v2 flag from `body`.
 
-    `message` has all other changes of `body` already. `dropped_files` are the files that an edit
-    drops. Readers do not see the files of components among the attachments, so an edit cannot name
-    them. They stay as long as a component shows them. Without `interactive`, nothing may have a
-    `custom_id`. Refuses what the version of the message does not allow.
+    All other changes must already be applied. `dropped_files` are the files that an edit omits.
+    Component files are not listed as attachments, so an edit cannot keep them explicitly; they stay
+    as long as a component references them. Without `interactive`, no component may have a
+    `custom_id`. Raises for anything that the message's component version does not allow.
     """
     # The flag cannot be removed.
     flags = message.flags | ((body.flags or 0) & _V2)
@@ -73,7 +73,7 @@ def _legacy_field_problems(message: Message) -> Iterator[FormProblem]:
 
 
 def get_requested_text(body: MessageFields, before: Message | None = None) -> str:
-    """Return the texts that the components of a message have after `body`, for its mentions."""
+    """Return the component text after applying `body`, for parsing mentions."""
     if not body.components:
         return (
             extract_component_text(before.components) if before and body.components is UNSET else ""

@@ -1,7 +1,7 @@
-"""The JSON of components as messages store it and as readers get it.
+"""Serializes components for storage and for clients.
 
-The stored form is Discord's reply, with numbers and defaults filled in. Only files differ. As in
-embeds, a file is stored as `attachment://ID`, and each reader gets a freshly signed address.
+The stored form is Discord's response format, with IDs and defaults filled in. Only files differ: as
+in embeds, they are stored as `attachment://ID` and get a freshly signed URL on every read.
 """
 
 from collections.abc import Iterator, Sequence
@@ -35,7 +35,7 @@ _DEFAULTS: dict[int, Json] = {
     T.SEPARATOR: {"spacing": 1, "divider": True},
     T.CONTAINER: {"accent_color": None, "spoiler": False},
 }
-"""Keys that replies always have, by type."""
+"""Keys that responses always have, by type."""
 
 decode_components = msgspec.json.Decoder(list[Json]).decode
 """Return stored components as plain objects."""
@@ -44,9 +44,9 @@ decode_components = msgspec.json.Decoder(list[Json]).decode
 def serialize_components(
     components: Sequence[Component], files: Sequence[Attachment] = ()
 ) -> bytes | None:
-    """Return the stored form of checked components, or None if there are none.
+    """Serialize validated components for storage, or return None if there are none.
 
-    Refuses components that name a file which is not among `files`.
+    Raises if a component references a file that is not in `files`.
     """
     if not components:
         return None
@@ -57,13 +57,13 @@ def serialize_components(
 
 
 def serialize_modal(modal: Modal) -> Json:
-    """Return a checked modal as clients get it: `custom_id`, `title` and `components`."""
+    """Serialize a validated modal: `custom_id`, `title` and `components`."""
     components = _normalize(modal.components)
     return {"custom_id": modal.custom_id, "title": modal.title, "components": components}
 
 
 def _normalize(components: Sequence[Component]) -> list[Json]:
-    """Return components as plain objects, with their defaults and with a number each."""
+    """Convert components to dicts, filling in defaults and IDs."""
     taken = {item.id for _, item in walk_components(components)}
     free = (number for number in count(1) if number not in taken)
     stored: list[Json] = _without_empty(msgspec.to_builtins(components))
@@ -105,7 +105,7 @@ def _normalize_emoji(parent: Json) -> None:
 def walk_stored(
     components: Sequence[Json], path: Path = ("components",)
 ) -> Iterator[tuple[Path, Json]]:
-    """Yield all stored components with their paths, each before those inside it."""
+    """Yield all stored components with their paths, parents first."""
     for index, item in enumerate(components):
         item_path = (*path, index)
         yield item_path, item
@@ -116,7 +116,7 @@ def walk_stored(
 
 
 def disable_components(components: bytes | None) -> bytes | None:
-    """Return stored components in which nothing with a `custom_id` can be used."""
+    """Return stored components with every interactive one disabled."""
     if components is None:
         return None
     stored = decode_components(components)
@@ -136,7 +136,7 @@ def extract_component_text(components: bytes | None) -> str:
 
 
 def join_text_displays(components: Sequence[Json]) -> str:
-    """Return the texts of components. Those of a hidden container are marked as spoilers."""
+    """Join the text of components. Text in a spoiler container is wrapped in spoiler markup."""
     return "\n\n".join(
         f"||{item['content'].replace('||', '')}||" if top.get("spoiler") else item["content"]
         for top in components
@@ -149,7 +149,7 @@ def join_text_displays(components: Sequence[Json]) -> str:
 
 
 def _iter_media(components: Sequence[Json]) -> Iterator[tuple[Path, Json, Json]]:
-    """Yield each object with the `url` of an image or file, after its path and its component."""
+    """Yield (path, component, media object) for every image and file."""
     for item_path, each in walk_stored(components):
         for key in ("media", "file"):
             if key in each:
@@ -159,14 +159,14 @@ def _iter_media(components: Sequence[Json]) -> Iterator[tuple[Path, Json, Json]]
 
 
 def _link_files(components: Sequence[Json], files: Sequence[Attachment]) -> Iterator[FormProblem]:
-    """Replace the names of files by their IDs, and yield those that are missing."""
+    """Replace file names with IDs, and yield an error for each missing file."""
     for item_path, component, media in _iter_media(components):
         url = stored_url(media["url"], files)
         if not url or (component["type"] == T.FILE and not url.startswith(ATTACHMENT_SCHEME)):
             text = "The message has no such file. Upload it, and name it as attachment://NAME."
             yield (*item_path, "url"), "UNFURLED_MEDIA_ITEM_REFERENCED_ATTACHMENT_NOT_FOUND", text
         else:
-            # Libraries need these keys. Hearth downloads nothing, so the address stays the same.
+            # Libraries need these keys. Hearth downloads nothing, so the URL stays the same.
             media.update(id="0", url=url, proxy_url=url)
 
 
@@ -179,7 +179,7 @@ def find_component_files(components: bytes | None, files: Sequence[F]) -> list[F
 
 
 def components_with_files(components: bytes, files: Sequence[AttachmentObject]) -> Raw:
-    """Return stored components with the addresses and sizes of the files that they show."""
+    """Return stored components with file URLs and sizes filled in."""
     decoded = decode_components(components)
     by_url = {f"{ATTACHMENT_SCHEME}{file.id}": file for file in files}
     for _, component, media in _iter_media(decoded):

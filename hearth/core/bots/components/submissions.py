@@ -1,6 +1,6 @@
-"""Checks a click, a selection or a submitted modal against what the bot sent.
+"""Validates clicks, selections and modal submissions against what the bot sent.
 
-A bot therefore gets only values that it offered, whatever a client sends.
+A bot therefore receives only values that it offered, whatever a client sends.
 """
 
 from collections.abc import Callable, Container, Iterator, Mapping, Sequence
@@ -35,7 +35,7 @@ from hearth.core.errors import invalid_form
 from hearth.core.validation import FormProblem
 
 Values = Annotated[list[ShortText | int], Meta(max_length=MAX_VALUES)]
-"""The values that a member chose: of options, or IDs, or the numbers of files."""
+"""The selected values: option values, IDs or upload indexes."""
 
 
 class SubmittedInput(Struct, kw_only=True):
@@ -55,14 +55,14 @@ class SubmittedPart(Struct, kw_only=True):
 
 
 SubmittedParts = Annotated[list[SubmittedPart], Meta(max_length=5)]
-"""The field `components` of a submitted modal."""
+"""The `components` field of a submitted modal."""
 
 
 class AvailableChoices(Struct, kw_only=True):
-    """The things that a member can choose in one place.
+    """What a member can select in a channel.
 
-    `channel_type` returns the type of a channel, or None unless the member sees it. `files` has the
-    attachment ID of each file of the request, by the `id` that the request gave it.
+    `channel_type` returns a channel's type, or None if the member cannot view it. `files` maps each
+    upload's `id` in the request to its attachment ID.
     """
 
     users: Container[int]
@@ -88,9 +88,9 @@ def validate_component_input(
     values: Sequence[str | int] | None,
     available: AvailableChoices,
 ) -> ComponentInput:
-    """Return a click or a selection as the bot gets it. `components` are those of the message.
+    """Validate a click or selection against the message's `components`.
 
-    Refuses components that are missing or disabled, and values that were not offered.
+    Raises for missing or disabled components, and for values that were not offered.
     """
     wanted = (component_type, custom_id)
     stored = walk_stored(decode_components(components or b"[]"))
@@ -114,9 +114,9 @@ def validate_component_input(
 def validate_modal_submission(
     modal: Json, submitted: Sequence[SubmittedPart], available: AvailableChoices
 ) -> ComponentInput:
-    """Return a submitted modal as the bot gets it. `modal` comes from `serialize_modal`.
+    """Validate a submission against `modal`, which comes from `serialize_modal`.
 
-    The result has all parts of the modal in their order, also those that the member left empty.
+    The result lists all of the modal's parts in order, including those left empty.
     """
     given = dict(_iter_inputs(submitted))
     parts: list[Json] = []
@@ -172,7 +172,7 @@ def _validate_input(
     result: ComponentInput,
     path: Path,
 ) -> Iterator[FormProblem]:
-    """Write the value of one input into `output`, and yield what is wrong with the value."""
+    """Write one input's value to `output`, and yield its validation errors."""
     single = isinstance(field, Checkbox | TextInput | RadioGroup)
     path = (*path, "value" if single else "values")
     if isinstance(field, Checkbox):
@@ -212,7 +212,7 @@ def _validate_selection(
     result: ComponentInput,
     path: Path,
 ) -> Iterator[FormProblem]:
-    """Note the chosen IDs in `result`, and yield what is wrong with the choice."""
+    """Record the selected IDs in `result`, and yield any validation errors."""
     minimum, maximum = value_range(component)
     if not minimum <= len(chosen) <= maximum:
         yield path, "BASE_TYPE_BAD_LENGTH", f"Must be between {minimum} and {maximum} in length."
@@ -231,7 +231,7 @@ def _validate_selection(
 def _accept_value(
     component: ChoiceComponent, value: str, available: AvailableChoices, result: ComponentInput
 ) -> bool:
-    """Return whether a component offers `value`. If the value is an ID, note it in `result`."""
+    """Return whether a component offers `value`. If the value is an ID, record it in `result`."""
     if isinstance(component, FileUpload):
         if value in available.files:
             result.files.append(available.files[value])

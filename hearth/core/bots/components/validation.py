@@ -1,4 +1,4 @@
-"""Limits of components and modals that their types cannot express."""
+"""Validation rules for components and modals that their types cannot express."""
 
 from collections.abc import Iterator, Sequence
 from itertools import islice
@@ -37,7 +37,7 @@ from hearth.core.text.emoji import normalize_emoji
 from hearth.core.validation import FormProblem
 
 MAX_ROWS = 5
-"""Maximum rows of a message without the flag for version 2."""
+"""Maximum number of action rows without the components v2 flag."""
 
 REQUIRED = ("BASE_TYPE_REQUIRED", "This field is required")
 
@@ -45,7 +45,7 @@ REQUIRED = ("BASE_TYPE_REQUIRED", "This field is required")
 def component_problems(
     components: Sequence[Component], path: Path = ("components",)
 ) -> Iterator[FormProblem]:
-    """Yield what is wrong in components of either version whose fields have the right types."""
+    """Yield the validation errors in type-checked components of either version."""
     flattened = list(islice(walk_components(components, path), MAX_COMPONENTS + 1))
     if len(flattened) > MAX_COMPONENTS:
         text = f"Total number of components cannot exceed {MAX_COMPONENTS}"
@@ -64,7 +64,7 @@ def component_problems(
 def version_1_problems(
     components: Sequence[Component], path: Path = ("components",)
 ) -> Iterator[FormProblem]:
-    """Yield what only a message with the flag for version 2 may have."""
+    """Yield an error for everything that requires the components v2 flag."""
     others = [index for index, each in enumerate(components) if not isinstance(each, ActionRow)]
     for index in others:
         text = "Value must be one of (1). Other types need the flag IS_COMPONENTS_V2 (1 << 15)."
@@ -76,7 +76,7 @@ def version_1_problems(
 def interactive_problems(
     components: Sequence[Component], path: Path = ("components",)
 ) -> Iterator[FormProblem]:
-    """Yield the components that send interactions, for a sender that cannot receive any."""
+    """Yield an error for each interactive component, for senders that cannot handle them."""
     for item_path, component in walk_components(components, path):
         if get_custom_id(component):
             text = "Only applications can send components that cause interactions."
@@ -84,7 +84,7 @@ def interactive_problems(
 
 
 def modal_problems(modal: Modal, path: Path = ("data",)) -> Iterator[FormProblem]:
-    """Yield what is wrong in a modal whose fields have the right types."""
+    """Yield the validation errors in a type-checked modal."""
     path = (*path, "components")
     yield from component_problems(modal.components, path)
     for item_path, component in walk_components(modal.components, path):
@@ -190,7 +190,7 @@ def _input_problems(field: TextInput, path: Path) -> Iterator[FormProblem]:
 
 
 def _emoji_problems(emoji: ComponentEmoji | None, path: Path) -> Iterator[FormProblem]:
-    """Accept every ID: bots have the IDs of emojis from other servers in their code."""
+    """Accept any emoji ID, because bots hard-code IDs from other servers."""
     if emoji is not None and not emoji.id and emoji.name and normalize_emoji(emoji.name) is None:
         yield (*path, "emoji", "name"), "COMPONENT_INVALID_EMOJI", "Invalid emoji"
 

@@ -1,7 +1,7 @@
-"""Events of interactions (Discord topic "Gateway events", and discord-userdoccers).
+"""Interaction events (Discord topic "Gateway events", and discord-userdoccers).
 
-The owner of the channel renders the large ones, because the process with the session may have no
-copy of the channel: a bot can have commands in a guild without being a member.
+The leader prerenders the large ones, because the session's process may have no replica of the
+channel: a bot can have commands in a guild without being a member.
 """
 
 from typing import Any
@@ -13,11 +13,11 @@ from hearth.core.users.events import UserEvent
 from hearth.core.wire_names import wire_name
 
 REASON_TIMEOUT = 2
-"""The `reason_code` of a failure if the bot did not answer in time."""
+"""The `reason_code` for a bot that did not respond in time."""
 
 
 class PrerenderedEvent(UserEvent):
-    """An event for one user whose `d` is JSON already."""
+    """A single-user event whose `d` is already encoded."""
 
     json: bytes
 
@@ -28,7 +28,7 @@ class PrerenderedEvent(UserEvent):
 @event("INTERACTION_CREATE", to="user")
 @wire_name("InteractionCreate")
 class InteractionCreate(PrerenderedEvent):
-    """A person used a command, component or modal of the bot. The person gets `id` and `nonce`."""
+    """A user used a command, component or modal of the bot. The user gets `id` and `nonce`."""
 
     guild_id: int = 0
 
@@ -40,7 +40,7 @@ class InteractionCreate(PrerenderedEvent):
 @event("INTERACTION_SUCCESS", intent=USERS_ONLY_INTENT, to="user")
 @wire_name("InteractionSuccess")
 class InteractionSuccess(UserEvent):
-    """The bot has answered the user's interaction."""
+    """The bot responded to the user's interaction."""
 
     id: int
     nonce: str | int | None
@@ -52,7 +52,9 @@ class InteractionSuccess(UserEvent):
 @event("INTERACTION_FAILURE", intent=USERS_ONLY_INTENT, to="user")
 @wire_name("InteractionFailure")
 class InteractionFailure(InteractionSuccess):
-    """The bot did not answer the user's interaction in time. `offline` can tell why."""
+    """The bot did not respond to the user's interaction in time, possibly because it is
+    `offline`.
+    """
 
     offline: bool = False
 
@@ -63,7 +65,7 @@ class InteractionFailure(InteractionSuccess):
 @event("INTERACTION_MODAL_CREATE", intent=USERS_ONLY_INTENT, to="user")
 @wire_name("InteractionModalCreate")
 class InteractionModalCreate(PrerenderedEvent):
-    """The bot has answered the user's interaction with a modal."""
+    """The bot responded to the user's interaction with a modal."""
 
 
 @event("APPLICATION_COMMAND_AUTOCOMPLETE_RESPONSE", intent=USERS_ONLY_INTENT, to="user")
@@ -72,7 +74,7 @@ class AutocompleteResponse(PrerenderedEvent):
     """The bot suggests values for the option that the user is typing."""
 
 
-# Ephemeral messages have the names of other events, so `EVENTS` does not list them.
+# Ephemeral events reuse other events' names, so they are not registered in `EVENTS`.
 
 
 @wire_name("EphemeralCreate")

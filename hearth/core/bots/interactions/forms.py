@@ -1,4 +1,4 @@
-"""Requests about interactions: those of people, and the callbacks of bots. `type` selects each."""
+"""Request bodies for user interactions and bot callbacks, discriminated by `type`."""
 
 from collections.abc import Iterable
 from typing import Annotated, Any
@@ -17,13 +17,13 @@ from hearth.core.webhooks.models import WebhookEdit, WebhookExecute
 from hearth.core.wire_names import wire_name
 
 MAX_CHOICES = 25
-"""Maximum choices in an answer to autocomplete."""
+"""Maximum number of autocomplete choices."""
 
 MAX_CHOICE_LENGTH = 100
-"""Maximum characters in the value of such a choice."""
+"""Maximum length of an autocomplete choice's value."""
 
 
-# People (discord-userdoccers, "Create interaction")
+# Users (discord-userdoccers, "Create interaction")
 
 
 class CommandData(CommandInput, kw_only=True):
@@ -50,7 +50,7 @@ class ModalData(Struct, kw_only=True):
 
 
 class InteractionRequest(Struct, kw_only=True, tag_field="type"):
-    """Fields of all interactions. Events repeat `nonce`. `locale` is the language of the client."""
+    """Fields common to all interactions. Events echo `nonce`. `locale` is the client's language."""
 
     application_id: Snowflake
     channel_id: Snowflake
@@ -59,37 +59,37 @@ class InteractionRequest(Struct, kw_only=True, tag_field="type"):
 
 
 class CommandRequest(InteractionRequest, kw_only=True, tag=2):
-    """A person runs a command."""
+    """A user runs a command."""
 
     data: CommandData
 
     @property
     def attachments(self) -> AttachmentRequests | None:
-        """The files, under the name that they have in other requests."""
+        """The files, under the same attribute name as in other requests."""
         return self.data.attachments
 
 
 class ComponentRequest(InteractionRequest, kw_only=True, tag=3):
-    """A person uses a component of a message."""
+    """A user uses a component of a message."""
 
     message_id: Snowflake
     data: ComponentData
 
 
 class AutocompleteRequest(InteractionRequest, kw_only=True, tag=4):
-    """A person types into an option with autocomplete."""
+    """A user types into an option with autocomplete."""
 
     data: CommandInput
 
 
 class ModalRequest(InteractionRequest, kw_only=True, tag=5):
-    """A person submits a modal."""
+    """A user submits a modal."""
 
     data: ModalData
 
     @property
     def attachments(self) -> AttachmentRequests | None:
-        """The files, under the name that they have in other requests."""
+        """The files, under the same attribute name as in other requests."""
         return self.data.attachments
 
 
@@ -101,23 +101,23 @@ AnyInteractionRequest = CommandRequest | ComponentRequest | AutocompleteRequest 
 
 
 class BaseCallback(Form, kw_only=True, tag_field="type"):
-    """Any first answer of a bot."""
+    """The base for a bot's initial response."""
 
 
 @wire_name("MessageAnswer")
 class MessageCallback(BaseCallback, kw_only=True, tag=4):
-    """The bot answers with a new message."""
+    """The bot responds with a new message."""
 
     data: WebhookExecute | None = None
 
     def problems(self) -> Iterable[FormProblem]:
-        """Yield what is wrong in the message."""
+        """Yield the message's validation errors."""
         return _data_problems(self.data)
 
 
 @wire_name("Deferral")
 class DeferredData(Struct, kw_only=True):
-    """The `data` of a deferred message. Only the flag EPHEMERAL counts."""
+    """The `data` of a deferred message. Only the EPHEMERAL flag is used."""
 
     flags: Bits | None = None
 
@@ -131,7 +131,7 @@ class DeferredMessageCallback(BaseCallback, kw_only=True, tag=5):
 
 @wire_name("DeferredUpdateAnswer")
 class DeferredUpdateCallback(BaseCallback, kw_only=True, tag=6):
-    """The bot accepts the use of a component, and may edit its message later."""
+    """The bot acknowledges a component interaction, and may edit its message later."""
 
 
 @wire_name("UpdateAnswer")
@@ -141,7 +141,7 @@ class UpdateCallback(BaseCallback, kw_only=True, tag=7):
     data: WebhookEdit | None = None
 
     def problems(self) -> Iterable[FormProblem]:
-        """Yield what is wrong in the edit."""
+        """Yield the edit's validation errors."""
         return _data_problems(self.data)
 
 
@@ -154,7 +154,7 @@ class AutocompleteChoices(Struct, kw_only=True):
 
 @wire_name("ChoicesAnswer")
 class AutocompleteCallback(BaseCallback, kw_only=True, tag=8):
-    """The bot answers autocomplete."""
+    """The bot responds with autocomplete choices."""
 
     data: AutocompleteChoices = field(default_factory=AutocompleteChoices)
 
@@ -179,7 +179,7 @@ class ModalCallback(BaseCallback, kw_only=True, tag=9):
     data: Modal
 
     def problems(self) -> Iterable[FormProblem]:
-        """Yield what is wrong in the modal."""
+        """Yield the modal's validation errors."""
         return modal_problems(self.data)
 
 
@@ -195,7 +195,7 @@ Callback = (
 
 
 class CallbackQuery(Struct, kw_only=True):
-    """Query of create_interaction_response."""
+    """Query parameters for create_interaction_response."""
 
     with_response: bool | None = None
 

@@ -1,4 +1,4 @@
-"""The interaction that a message answers (Discord reference, "Message interaction metadata")."""
+"""Interaction metadata on messages (Discord reference, "Message interaction metadata")."""
 
 from collections.abc import Callable
 from enum import IntEnum
@@ -21,11 +21,11 @@ class InteractionType(IntEnum):
 
 
 class InteractionRecord(Struct, frozen=True, gc=False, array_like=True, kw_only=True):
-    """An interaction as its answers remember it.
+    """The interaction metadata stored with each response.
 
-    `name` has the subcommands too. `target_id` is the user or message of a context menu command, or
-    the message with the component. `trigger` opened the modal that was submitted. Follow-ups have
-    the first answer as `original_id`.
+    `name` includes subcommands. `target_id` is the user or message for a context menu command, or
+    the message containing the component. `trigger` is the interaction that opened a submitted
+    modal. Follow-ups have the initial response as `original_id`.
     """
 
     id: int
@@ -40,12 +40,12 @@ class InteractionRecord(Struct, frozen=True, gc=False, array_like=True, kw_only=
 
     @property
     def root(self) -> "InteractionRecord":
-        """The command or the use of a component with which the person began."""
+        """The command or component interaction that started the chain."""
         return self.trigger or self
 
     @property
     def source_id(self) -> int | None:
-        """The message whose component the person used."""
+        """The message whose component the user used."""
         return self.root.target_id if self.root.type == InteractionType.COMPONENT else None
 
     @property
@@ -58,12 +58,12 @@ class InteractionRecord(Struct, frozen=True, gc=False, array_like=True, kw_only=
 
     @property
     def integration_owners(self) -> dict[str, str]:
-        """The field `authorizing_integration_owners`: a guild installed the bot, or 0 in a DM."""
+        """The `authorizing_integration_owners` field: the installing guild, or 0 in a DM."""
         return {"0": str(self.guild_id or 0)}
 
 
 class MetadataObject(Struct, gc=False, kw_only=True):
-    """The field `interaction_metadata` of a message. Clients show `name` above the answer."""
+    """A message's `interaction_metadata` field. Clients show `name` above the response."""
 
     id: str
     type: int
@@ -79,7 +79,7 @@ class MetadataObject(Struct, gc=False, kw_only=True):
 
 
 class MessageInteractionObject(Struct, gc=False, kw_only=True):
-    """The field `interaction` of a message, which older libraries read. Only commands have it."""
+    """The `interaction` field of a message, which older libraries read. Only commands have it."""
 
     id: str
     type: int
@@ -88,7 +88,7 @@ class MessageInteractionObject(Struct, gc=False, kw_only=True):
 
 
 def metadata_object(record: InteractionRecord, user: Callable[[int], User]) -> MetadataObject:
-    """Return the metadata of an answer. `user` returns the users in `record.user_ids`."""
+    """Serialize interaction metadata. `user` must resolve the IDs in `record.user_ids`."""
     result = MetadataObject(
         id=str(record.id),
         type=record.type,

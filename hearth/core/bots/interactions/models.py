@@ -1,4 +1,4 @@
-"""Interactions and ephemeral messages as they are stored, and the replies to callbacks."""
+"""Stored interactions and ephemeral messages, and callback responses."""
 
 from enum import IntEnum
 
@@ -13,16 +13,16 @@ TOKEN_TTL_MS = 15 * 60_000
 """Time from the start of an interaction until its token expires."""
 
 MODAL_TTL_MS = 3_600_000
-"""Time that a person has to submit a modal. Interactions are stored as long."""
+"""How long a user has to submit a modal, and how long interactions are stored."""
 
 EPHEMERAL_TTL_MS = 86_400_000
-"""Time for which the components of an ephemeral message work. Its files are stored as long."""
+"""How long an ephemeral message's components work and its files are kept."""
 
 _decode_record = msgspec.json.Decoder(InteractionRecord).decode
 
 
 class CallbackType(IntEnum):
-    """The ways in which a bot answers an interaction."""
+    """Interaction response types."""
 
     MESSAGE = 4
     DEFERRED_MESSAGE = 5
@@ -34,11 +34,11 @@ class CallbackType(IntEnum):
 
 @wire_name("Interaction")
 class Interaction(Struct, frozen=True, gc=False, kw_only=True):
-    """An interaction. It is stored once it has an answer.
+    """An interaction, stored once it is acknowledged.
 
-    `record` is an `InteractionRecord` as JSON. `message_id` is the message that @original names.
-    With `loading`, the next follow-up replaces this message. `modal` is the JSON of the modal that
-    the bot opened, until the bot has answered its submission.
+    `record` is a JSON-encoded `InteractionRecord`. `message_id` is the @original message, which the
+    next follow-up replaces if `loading` is set. `modal` is the JSON of the modal that the bot
+    opened, kept until the bot responds to its submission.
     """
 
     id: int
@@ -59,7 +59,7 @@ class Interaction(Struct, frozen=True, gc=False, kw_only=True):
 
 @wire_name("EphemeralMessage")
 class EphemeralMessage(Struct, frozen=True, gc=False, kw_only=True):
-    """A message that only the user `user_id` sees. `record` has the form of the message log."""
+    """A message visible only to `user_id`. `record` uses the message log's encoding."""
 
     id: int
     application_id: int
@@ -70,7 +70,7 @@ class EphemeralMessage(Struct, frozen=True, gc=False, kw_only=True):
 
 @wire_name("AnsweredObject")
 class CallbackInteractionObject(Struct, gc=False, kw_only=True):
-    """The interaction in the reply to a callback."""
+    """The interaction in the response to a callback."""
 
     id: str
     type: int
@@ -89,7 +89,7 @@ class ResourceObject(Struct, gc=False, kw_only=True):
 
 
 class CallbackObject(Struct, gc=False, kw_only=True):
-    """The reply to a callback with `with_response`."""
+    """The response to a callback with `with_response`."""
 
     interaction: CallbackInteractionObject
     resource: ResourceObject | UnsetType = UNSET

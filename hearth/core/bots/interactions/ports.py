@@ -1,6 +1,4 @@
-"""Ports of interactions: their part of the `MetadataStore`, and the HTTP endpoints of
-applications.
-"""
+"""Interfaces for storing interactions and delivering them over HTTP."""
 
 from collections.abc import AsyncIterable, Awaitable, Callable, Mapping
 from typing import Protocol
@@ -12,10 +10,10 @@ from hearth.core.messages.files.attachments import Upload
 
 
 class InteractionStore(Protocol):
-    """Interactions that have an answer, and ephemeral messages."""
+    """Acknowledged interactions and ephemeral messages."""
 
     async def get_interaction(self, id: int) -> Interaction | None:
-        """Return an answered interaction, or None."""
+        """Return an acknowledged interaction, or None."""
         ...
 
     async def get_ephemeral_message(self, id: int) -> EphemeralMessage | None:
@@ -40,11 +38,11 @@ class EndpointResponse(Struct, gc=False):
 
 
 FileReceiver = Callable[[str, str, str | None, AsyncIterable[bytes]], Awaitable[Upload]]
-"""Store a file. The arguments are the name of its part, its name, its type and its content."""
+"""Stores a file, given its form field name, file name, content type and content."""
 
 
 class InteractionTransport(Protocol):
-    """Sends interactions to addresses that bot authors chose, and never to internal hosts."""
+    """Sends interactions to developer-supplied URLs, but never to internal hosts."""
 
     async def post(
         self,
@@ -54,5 +52,5 @@ class InteractionTransport(Protocol):
         wait_s: float,
         receive: FileReceiver | None = None,
     ) -> EndpointResponse:
-        """Send JSON, and follow no redirect. Raises `web.Unreachable`."""
+        """POST JSON without following redirects. Raises if the endpoint is unreachable."""
         ...

@@ -1,8 +1,7 @@
-"""Tokens of interactions.
+"""Interaction tokens.
 
-They name their channel, so that any process finds the aggregate without SQL.
-
-A token is a prefix, then in Base64: three IDs, random bytes, and a keyed hash of both.
+A token is a prefix followed by Base64 of three IDs, a nonce, and a keyed hash of both. It includes
+the channel ID, so any process can find the aggregate without SQL.
 """
 
 import base64
@@ -15,7 +14,7 @@ from typing import NamedTuple
 from hearth.core.encryption import NONCE_BYTES, keyed_hash
 
 TOKEN_PREFIX = "aW50ZXJhY3Rpb246"  # noqa: S105 - not a secret
-"""The word "interaction:" in Base64. Programs that search for leaked secrets know it."""
+"""Base64 for "interaction:", which secret scanners recognize."""
 
 _IDS = struct.Struct(">QQQ")
 _SIGNED_BYTES = _IDS.size + NONCE_BYTES
@@ -32,7 +31,7 @@ class InteractionClaims(NamedTuple):
 
 
 def create_interaction_token(key: bytes, claims: InteractionClaims, nonce: bytes) -> str:
-    """Return a new token. `nonce` must be random and new."""
+    """Create a token. `nonce` must be random and unique."""
     signed = _IDS.pack(*claims) + nonce
     return (
         TOKEN_PREFIX
@@ -41,7 +40,7 @@ def create_interaction_token(key: bytes, claims: InteractionClaims, nonce: bytes
 
 
 def has_valid_signature(key: bytes, token: str) -> bool:
-    """Return whether this server made the token."""
+    """Return whether this server issued the token."""
     if not _TOKEN_PATTERN.fullmatch(token):
         return False
     raw = _decode(token)
@@ -51,12 +50,12 @@ def has_valid_signature(key: bytes, token: str) -> bool:
 
 
 def parse_claims(token: str) -> InteractionClaims:
-    """Return the IDs in a genuine token."""
+    """Return the IDs in a verified token."""
     return InteractionClaims(*_IDS.unpack_from(_decode(token)))
 
 
 def hash_interaction_token(token: str) -> bytes:
-    """Return the only form in which a token is stored."""
+    """Hash a token. Only the hash is ever stored."""
     return hashlib.sha256(token.encode()).digest()
 
 

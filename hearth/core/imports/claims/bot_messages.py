@@ -1,6 +1,6 @@
-"""The direct messages of the old community's bot. They quote nothing that a stranger can choose.
+"""Direct messages sent by the import bot. They never include attacker-controlled text.
 
-A username is safe to quote: it has only letters, digits, dots and underscores.
+Usernames are safe to include, because they contain only letters, digits, dots and underscores.
 """
 
 _CODE_TEMPLATES = {
@@ -30,12 +30,12 @@ _LINK_TEMPLATES = {
 
 
 def format_code_message(locale: str, server: str, account: str, code: str) -> str:
-    """Return the message with a code, in the community's language."""
+    """Return the message with a code, in the guild's language."""
     return _CODE_TEMPLATES.get(locale[:2], _CODE_TEMPLATES["en"]).format(
         server=server, account=account, code=code
     )
 
 
 def format_link_message(locale: str, url: str) -> str:
-    """Return the message with a personal link, in the community's language."""
+    """Return the message with a personal link, in the guild's language."""
     return _LINK_TEMPLATES.get(locale[:2], _LINK_TEMPLATES["en"]).format(url=url)

@@ -1,4 +1,4 @@
-"""Requests and replies about imported authors and the claims on them."""
+"""Request and response models for imported authors and the claims on them."""
 
 from typing import Annotated, Literal
 
@@ -22,7 +22,7 @@ class ClaimGreetingForm(Struct, kw_only=True):
 
 @wire_name("claims.GreetingObject")
 class ClaimGreetingObject(Struct, kw_only=True):
-    """The reply to a visitor: whether the bot sends links, and the author of their link."""
+    """The response to a visitor: whether the bot sends links, and the author of their link."""
 
     service: str
     bot: bool
@@ -33,8 +33,9 @@ class ClaimGreetingObject(Struct, kw_only=True):
 class ClaimForm(Struct, kw_only=True):
     """Body of claim_imported_author.
 
-    `send_code`, `code` and `request` name the author by `author_id` or `username`. `secret` is the
-    code, the end of the personal link, or the code of the log-in, which also needs its `state`.
+    `send_code`, `code` and `request` identify the author by `author_id` or `username`. `secret` is
+    the verification code, the personal link's secret, or the OAuth2 code, which also requires
+    `state`.
     """
 
     step: Literal["send_code", "code", "link", "start_login", "login", "request"]
@@ -54,7 +55,7 @@ class ClaimOutcome(Struct, kw_only=True):
 
 
 class MyAuthorObject(Struct, kw_only=True):
-    """An author whom the caller has claimed or asked for. `moving` lasts until messages show it."""
+    """An author that the caller has claimed or requested. `moving` is set during reassignment."""
 
     author: UserObject
     claimed: bool
@@ -62,7 +63,7 @@ class MyAuthorObject(Struct, kw_only=True):
 
 
 class MyClaimsObject(Struct, kw_only=True):
-    """The caller's authors in a guild, and the proofs that work there."""
+    """The caller's authors in a guild, and the available verification methods."""
 
     service: str
     bot: bool
@@ -71,7 +72,10 @@ class MyClaimsObject(Struct, kw_only=True):
 
 
 class AuthorsQuery(Struct, kw_only=True):
-    """Query of list_imported_authors. `with_counts` asks for each author's `message_count`."""
+    """Query parameters for list_imported_authors.
+
+    `with_counts` asks for each author's `message_count`.
+    """
 
     query: Name = ""
     claimed: bool | None = None
@@ -99,7 +103,7 @@ class AuthorObject(Struct, kw_only=True):
 
 
 class ClaimRequestObject(Struct, kw_only=True):
-    """A claim that waits. With a `proof`, it waits only because the author is banned."""
+    """A pending claim. If it has a `proof`, it is pending only because the author is banned."""
 
     author: AuthorObject
     user: UserObject
@@ -109,7 +113,7 @@ class ClaimRequestObject(Struct, kw_only=True):
 
 
 class InvitationObject(Struct, kw_only=True):
-    """The address for everybody, if there is one, and the time until which the bot works."""
+    """The public invitation URL, if any, and when the import bot's token expires."""
 
     url: str | None
     bot_until: str | None
@@ -136,7 +140,7 @@ class AuthorActionForm(Struct, kw_only=True):
 
 @wire_name("AuthorStepped")
 class AuthorActionResult(Struct, kw_only=True):
-    """The `url` of a personal link, or the names of what `restore` gave and could not give."""
+    """The `url` of a personal link, or the names of what `restore` granted and skipped."""
 
     url: str | None = None
     given: list[str] = []

@@ -1,21 +1,21 @@
-"""The stored people of imported communities: authors, claims on them, and objections."""
+"""Stored models for imported authors, claims and objections."""
 
 from msgspec import Struct
 
 from hearth.core.wire_names import wire_name
 
 DISCORD = "discord"
-"""The service whose accounts a bot can reach, and with which people can log in."""
+"""The only service that supports verification by bot message or login."""
 
 PRESENT, ANONYMIZED, ERASED = range(3)
-"""The states of an author: shown by name, shown without a name, or left out with all messages."""
+"""Author states: shown by name, shown without a name, or removed with all messages."""
 
 
 @wire_name("Origin")
 class ImportOrigin(Struct, frozen=True, gc=False, kw_only=True):
     """The service that a guild was imported from, and the guild's ID there.
 
-    `bot_token` is sealed. It sends codes and the invitation until `bot_until_ms`.
+    `bot_token` is encrypted. It sends codes and the invitation until `bot_until_ms`.
     """
 
     guild_id: int
@@ -28,11 +28,14 @@ class ImportOrigin(Struct, frozen=True, gc=False, kw_only=True):
 
 @wire_name("ImportedAuthor")
 class ImportedAuthor(Struct, frozen=True, gc=False, kw_only=True):
-    """A person or bot of one imported guild. The `User` with the same `id` has name and image.
+    """A user or bot in an imported guild.
 
-    `mark` is the keyed hash of the foreign ID. Only it stays when `state` is not PRESENT.
-    `username` is the old one in normal form, and `folded` has all old names for a search. `roles`
-    are IDs of this guild. `banned` and `pictured` say that ban and image were imported once.
+    The `User` with the same `id` holds the name and avatar.
+
+    `mark` is the keyed hash of the foreign ID, and is all that remains when `state` is not PRESENT.
+    `username` is the normalized former username, and `folded` holds all former names for search.
+    `roles` are local role IDs. `banned` and `pictured` record that the ban and avatar were already
+    imported.
     """
 
     id: int
@@ -85,7 +88,7 @@ class AuthorReassignment(Struct, frozen=True, gc=False, array_like=True):
 
 @wire_name("ClaimRequest")
 class ClaimRequest(Struct, frozen=True, gc=False, kw_only=True):
-    """A claim that waits for an administrator. It has a `proof` if only a ban stands in its way."""
+    """A claim awaiting an administrator. It has a `proof` if only a ban is blocking it."""
 
     author_id: int
     user_id: int
@@ -113,9 +116,9 @@ class ClaimSecret(Struct, frozen=True, gc=False, kw_only=True):
 
 @wire_name("AuthorSweep")
 class AuthorSweep(Struct, frozen=True, gc=False, kw_only=True):
-    """A change of an author's claim or state that the messages do not show yet.
+    """A change to an author's claim or state that has not been applied to messages yet.
 
-    `user_id` is the account that gets or loses the messages.
+    `user_id` is the account that gains or loses the messages.
     """
 
     id: int
@@ -126,9 +129,9 @@ class AuthorSweep(Struct, frozen=True, gc=False, kw_only=True):
 
 @wire_name("Objection")
 class Objection(Struct, frozen=True, gc=False, kw_only=True):
-    """The `state` in which imports bring a person who asked for deletion.
+    """A deletion request, and the `state` that future imports give that user.
 
-    `mark` is a keyed hash of the foreign ID, for one foreign community or for all.
+    `mark` is a keyed hash of the foreign ID, for one source guild or for all.
     """
 
     mark: str

@@ -1,4 +1,4 @@
-"""Reads of the people of imported guilds: a part of the `MetadataStore` port."""
+"""The `MetadataStore` queries for imported authors and claims."""
 
 from collections.abc import Iterable
 from typing import Protocol
@@ -32,11 +32,11 @@ class ClaimStore(Protocol):
     async def get_authors_by_hash(
         self, guild_id: int, marks: Iterable[str]
     ) -> list[ImportedAuthor]:
-        """Return the authors of a guild that have one of these marks."""
+        """Return a guild's authors by ID hash."""
         ...
 
     async def find_authors_by_username(self, guild_id: int, username: str) -> list[ImportedAuthor]:
-        """Return up to two authors with an old username in normal form."""
+        """Return up to two authors with this normalized former username."""
         ...
 
     async def list_authors(
@@ -50,7 +50,7 @@ class ClaimStore(Protocol):
         ...
 
     async def get_erased_author_ids(self, guild_id: int, ids: Iterable[int]) -> set[int]:
-        """Return the authors among `ids` whose messages stay out."""
+        """Return the erased authors among `ids`."""
         ...
 
     async def find_used_ids(self, ids: Iterable[int]) -> set[int]:
@@ -66,7 +66,7 @@ class ClaimStore(Protocol):
         ...
 
     async def list_user_claims(self, user_id: int) -> list[AuthorClaim]:
-        """Return a person's claims in all guilds."""
+        """Return a user's claims in all guilds."""
         ...
 
     async def list_claim_requests(self, guild_id: int, limit: int) -> list[ClaimRequest]:
@@ -78,17 +78,17 @@ class ClaimStore(Protocol):
         ...
 
     async def list_user_claim_requests(self, user_id: int) -> list[ClaimRequest]:
-        """Return a person's requests in all guilds."""
+        """Return a user's requests in all guilds."""
         ...
 
     async def list_claim_secrets(self, author_id: int) -> list[ClaimSecret]:
-        """Return an author's code and personal link, also expired ones."""
+        """Return an author's code and personal link, including expired ones."""
         ...
 
     async def list_author_sweeps(self) -> list[AuthorSweep]:
-        """Return the changes that messages do not show yet, the oldest first."""
+        """Return the pending sweeps, oldest first."""
         ...
 
     async def get_objections(self, marks: Iterable[str]) -> dict[str, int]:
-        """Return the state for each of these marks that has an objection."""
+        """Return the objection state for each ID hash that has one."""
         ...

@@ -1,7 +1,7 @@
-"""Finds the keywords and patterns of one rule in a text.
+"""Matches a rule's keywords and patterns against text.
 
-RE2 tells in one pass which entries occur at all. Only for those, the places are looked at: whether
-the word stands alone, and whether an allowed word covers it.
+One RE2 pass finds the entries that occur at all. Only those are then checked for word boundaries
+and against the allow list.
 """
 
 import re
@@ -29,7 +29,7 @@ from hearth.core.moderation.automod.submission import Submission, TextVariant
 from hearth.core.moderation.automod.word_boundaries import is_word_boundary, is_word_character
 
 MAX_ALLOWED_MATCHES = 50
-"""Maximum matches of a pattern in one text that allowed words can excuse. Each costs a search."""
+"""How many matches per pattern and text the allow list can excuse. Each costs a search."""
 
 _MARKUP = re.compile(r"[*_~|`<>\[\]\\#@]")
 _ID = re.compile(r"[0-9]{15,}")
@@ -38,15 +38,15 @@ Span = tuple[int, int]
 
 
 class AutomodMatch(Struct, frozen=True, gc=False, kw_only=True):
-    """The reason why a rule caught a text."""
+    """Why a rule matched."""
 
     keyword: str | None = None
-    """The keyword or pattern, as the rule has it."""
+    """The keyword or pattern as written in the rule."""
     content: str | None = None
     folded: bool = False
-    """Whether the text matches only after look-alike letters were replaced."""
+    """Whether the text matches only after homoglyphs are replaced."""
     signs: tuple[str, ...] = ()
-    """The signs of spam, or of too many mentions."""
+    """The spam or mention spam signals."""
 
 
 class _Keyword(Struct, frozen=True, gc=False):
@@ -60,7 +60,7 @@ class _Keyword(Struct, frozen=True, gc=False):
     """The exact spelling, if these letters count only in capitals, as "SS" for "ß" does."""
 
     def spans(self, text: str, key: str) -> Iterator[Span]:
-        """Yield the places of the keyword in a text, whose lowercase form is `key`."""
+        """Yield the keyword's spans in `text`, whose lowercase form is `key`."""
         letters = self.letters
         start = key.find(letters)
         while start >= 0:
@@ -75,12 +75,12 @@ class _Keyword(Struct, frozen=True, gc=False):
 
 
 def _parse_keywords(entries: Iterable[str]) -> list[_Keyword]:
-    """Return each entry, and its spelling in capitals if that has other letters."""
+    """Parse keyword entries, adding uppercase spellings that use different letters."""
     found: list[_Keyword] = []
     for entry in entries:
         bare = entry.strip().strip("*")
         edges = not entry.lstrip().startswith("*"), not entry.rstrip().endswith("*")
-        # A space beside a wildcard stands for the edge of a word.
+        # A space next to a wildcard means a word boundary.
         edges = edges[0] or bare.startswith(" "), edges[1] or bare.endswith(" ")
         if letters := fold_case(normalize_text(bare)):
             found.append(_Keyword(entry, letters, *edges))
@@ -94,7 +94,7 @@ def _parse_keywords(entries: Iterable[str]) -> list[_Keyword]:
 
 
 def _compile_set(texts: Sequence[str], options: Any) -> Any:
-    """Return an RE2 set that tells which of `texts` occur; None without any."""
+    """Compile an RE2 set for `texts`, or return None if there are none."""
     if not texts:
         return None
     found = load_re2().Set.SearchSet(options)
@@ -123,7 +123,7 @@ class KeywordMatcher:
             entry: text for entry, text in bare.items() if text and not normalize_text(text)
         }
         letters = [keyword.letters for keyword in self._keywords]
-        # RE2 needs room for the program, and for some states of its automaton.
+        # RE2 needs memory for the program and for some DFA states.
         max_bytes = MAX_PATTERN_MEMORY_BYTES + 200 * len("".join(letters).encode())
         self._any_keyword = _compile_set(letters, re2_options(max_bytes, literal=True))
         self._patterns = [(pattern, compile_pattern(pattern)) for pattern in rule.patterns]
@@ -179,12 +179,12 @@ class KeywordMatcher:
 
 
 def _targets_markup(entry: str, content: str) -> bool:
-    """Return whether a match in raw Markdown is meant: it has markup, or its entry names an ID."""
+    """Return whether a raw Markdown match is intended: it has markup, or its entry has an ID."""
     return bool(_ID.search(entry)) or any(mark in entry for mark in _MARKUP.findall(content))
 
 
 def _iter_matches(compiled: Any, text: str, *, trim: bool) -> Iterator[Span]:
-    """Yield the matches of a pattern. With `trim`, without the neighbors that its edges took."""
+    """Yield a pattern's matches. `trim` strips the characters consumed by word boundaries."""
     offset = 0
     while offset <= len(text) and (found := compiled.search(text, offset)) is not None:
         start, end = found.span()

@@ -36,13 +36,13 @@ MESSAGE_SEND, MEMBER_UPDATE = 1, 2
 """The event types: new and edited messages, and changes of a member's profile."""
 
 MAX_KEYWORD_RULES = 6
-"""Maximum rules with keywords in a guild. Every other trigger has one rule."""
+"""Maximum number of keyword rules per guild. Other triggers allow one rule each."""
 
 MAX_ALLOW_LIST_SIZE = 100
-"""Maximum allowed words of a rule. A rule with presets can have 1,000."""
+"""Maximum allow list size. Preset rules can have 1,000 entries."""
 
 MAX_MENTIONS = 50
-"""Highest limit of mentions, and the limit of a rule that names none."""
+"""The maximum and default mention limit."""
 
 QUARANTINED = 1 << 7
 """The member flag AUTOMOD_QUARANTINED_USERNAME."""
@@ -68,9 +68,9 @@ class RuleAction(Struct, frozen=True, gc=False, kw_only=True, omit_defaults=True
 
 @wire_name("AutomodRule")
 class AutomodRule(Struct, frozen=True, gc=False, kw_only=True):
-    """A rule of a guild. Alerts quote only channels that `editor_id`, its last editor, can read.
+    """An automod rule. Alerts quote only channels that its last editor, `editor_id`, can read.
 
-    Channels and roles that a rule names may be gone since.
+    The channels and roles that it references may have been deleted.
     """
 
     id: int
@@ -100,7 +100,7 @@ class AutomodRule(Struct, frozen=True, gc=False, kw_only=True):
         return next((action for action in self.actions if action.type == kind), None)
 
 
-# Replies
+# Responses
 
 
 class ActionMetadataObject(Struct, gc=False, kw_only=True):
@@ -113,7 +113,7 @@ class ActionMetadataObject(Struct, gc=False, kw_only=True):
 
 @wire_name("ActionObject")
 class AutomodActionObject(Struct, gc=False, kw_only=True):
-    """An action in replies and events."""
+    """An action in responses and events."""
 
     type: int
     metadata: ActionMetadataObject
@@ -131,7 +131,7 @@ class TriggerMetadataObject(Struct, gc=False, kw_only=True):
 
 
 class RuleObject(Struct, gc=False, kw_only=True):
-    """A rule in replies and events."""
+    """A rule in responses and events."""
 
     id: str
     guild_id: str
@@ -147,7 +147,7 @@ class RuleObject(Struct, gc=False, kw_only=True):
 
 
 def action_object(action: RuleAction) -> AutomodActionObject:
-    """Return an action for a reply or an event."""
+    """Serialize an action."""
     metadata = ActionMetadataObject(
         custom_message=action.custom_message or UNSET,
         channel_id=UNSET if action.channel_id is None else str(action.channel_id),
@@ -172,7 +172,7 @@ def _trigger_object(rule: AutomodRule) -> TriggerMetadataObject:
 
 
 def rule_object(rule: AutomodRule) -> RuleObject:
-    """Return a rule for a reply or an event."""
+    """Serialize a rule."""
     return RuleObject(
         id=str(rule.id),
         guild_id=str(rule.guild_id),
@@ -199,7 +199,7 @@ class ViolationObject(Struct, gc=False, kw_only=True):
     matched_keyword: str | None
     matched_content: str | None
     folded: bool
-    """Whether the text matches only after look-alike letters were replaced."""
+    """Whether the text matches only after homoglyphs are replaced."""
     signs: tuple[str, ...]
 
 
@@ -210,7 +210,7 @@ class AutomodDryRunObject(Struct, gc=False, kw_only=True):
     checked: int
     caught: int
     catches: list[ViolationObject]
-    """The newest of them."""
+    """The most recent matches."""
 
 
 # Requests
@@ -246,7 +246,7 @@ class ActionRequest(Struct, kw_only=True):
     metadata: ActionMetadata | None = None
 
     def to_rule_action(self) -> RuleAction:
-        """Return the action as a rule keeps it."""
+        """Convert the request to a stored action."""
         metadata = self.metadata or ActionMetadata()
         if self.type == ActionType.BLOCK_MESSAGE:
             text = (metadata.custom_message or "").strip()
@@ -271,7 +271,7 @@ class RuleFields(Form, kw_only=True):
     exempt_channels: Annotated[list[Snowflake], Meta(max_length=50)] | UnsetType | None = UNSET
 
     def problems(self) -> Iterable[FormProblem]:
-        """Yield the alerts without a channel, and the keywords without letters."""
+        """Yield errors for alerts without a channel and for empty keywords."""
         for index, action in enumerate(self.actions or ()):
             if action.type == ActionType.SEND_ALERT and action.to_rule_action().channel_id is None:
                 path = ("actions", index, "metadata", "channel_id")
@@ -299,7 +299,7 @@ class RuleCreate(RuleFields, kw_only=True):
 
 
 class RulePatch(RuleFields, kw_only=True):
-    """Body of update_auto_moderation_rule. Fields that are left out do not change."""
+    """Body of update_auto_moderation_rule. Fields that are omitted do not change."""
 
     name: RuleName | UnsetType = UNSET
     event_type: Literal[1, 2] | UnsetType = UNSET

@@ -1,7 +1,7 @@
-"""Normalizes text for keywords, and removes disguises from it.
+"""Normalizes and deobfuscates text for keyword matching.
 
-Disguises are look-alike letters of other scripts, styled letters, strokes and invisible characters.
-Ordinary words keep their spelling, accents included: German "schön" is not "schon".
+Obfuscation means homoglyphs, styled letters, combining strokes and invisible characters. Ordinary
+words keep their spelling and accents: German "schön" is not "schon".
 """
 
 import re
@@ -42,7 +42,7 @@ _HOMOGLYPHS = {
 """Characters that look like each Latin letter."""
 
 _ALPHABETS = (0x1F150, 0x1F170, 0x1F1E6)
-"""The letter A of the alphabets in black circles, in black squares, and for flags."""
+"""The first code points of the negative circled, negative squared and flag alphabets."""
 
 _TO_LATIN = {ord(each): letter for letter, alike in _HOMOGLYPHS.items() for each in alike}
 _STYLED = {first + i: letter for first in _ALPHABETS for i, letter in enumerate(_HOMOGLYPHS)}
@@ -83,7 +83,7 @@ _LOOK_ALIKE = re.compile(f"[{''.join(_HOMOGLYPHS.values())}]")
 
 
 def normalize_text(text: str) -> str:
-    """Return a text in NFC, with single spaces and without what readers cannot see."""
+    """Normalize text to NFC, collapse whitespace and remove invisible characters."""
     if not (text.isascii() and text.isprintable()):
         text = normalize("NFC", _HIDDEN.sub(_replace_invisible, text))
     return " ".join(text.split())
@@ -97,7 +97,7 @@ def _replace_invisible(match: re.Match[str]) -> str:
 
 
 def fold_case(text: str) -> str:
-    """Return a text in lowercase, with the same length. Case folding would make "aß" an insult."""
+    """Lowercase text, preserving its length. Full case folding would make "aß" an insult."""
     if text.isascii():
         return text.lower()
     text = text.replace("İ", "i").lower()
@@ -107,14 +107,14 @@ def fold_case(text: str) -> str:
 
 
 def uppercase_variants(keyword: str) -> set[str]:
-    """Return the spellings of a keyword with capitals, as German, Turkish and Greek have them."""
+    """Return a keyword's uppercase spellings under German, Turkish and Greek rules."""
     capitals = normalize("NFD", keyword.upper())
     greek = normalize("NFC", re.sub("(?<=[\u0391-\u03a9])\u0301", "", capitals))
     return {greek, keyword.replace("i", "İ").upper(), keyword.capitalize()}
 
 
 def deobfuscate(text: str) -> Iterator[str]:
-    """Yield the other texts that a text looks like. Most have none."""
+    """Yield the deobfuscated variants of a text. Most texts have none."""
     if text.isascii() and not _HIDDEN.search(text):
         return
     bare = _strip_decorations(text)
@@ -127,11 +127,11 @@ def _strip_decorations(text: str) -> str:
     text = _BOXED.sub(lambda match: match[0].translate(_STYLED), _FLAGS.sub(_flag_letters, text))
     # Each of these two ligatures would expand to a whole phrase.
     text = re.sub("[\ufdfa\ufdfb]", " ", _HIDDEN.sub("", text))
-    # NFKC splits the vowel AM of Thai and Lao, which nobody types in two parts.
+    # NFKC splits the vowel AM of Thai and Lao, which no one types in two parts.
     text = (
         normalize("NFKC", text).replace("\u0e4d\u0e32", "\u0e33").replace("\u0ecd\u0eb2", "\u0eb3")
     )
-    if _ZALGO.search(text):  # In a pile of marks, none is an accent.
+    if _ZALGO.search(text):  # In Zalgo text, no mark is a real accent.
         text = normalize("NFC", _MARKS.sub("", normalize("NFD", text)))
     text = _STROKES.sub("", _POINTS.sub("", text))
     return unicode_pattern(r"(?<=[A-Za-z])\p{M}+").sub("", text) if _LATIN.search(text) else text
@@ -147,9 +147,9 @@ def _flag_letters(match: re.Match[str]) -> str:
 
 
 def _unmix_scripts(text: str) -> list[str]:
-    """Return a text with its disguised words in Latin, in Cyrillic and in Greek letters.
+    """Return the text with obfuscated words mapped to Latin, to Cyrillic and to Greek.
 
-    A word is disguised if it mixes scripts or has rare letters. A word in one script is ordinary,
+    A word is obfuscated if it mixes scripts or uses rare letters. A single-script word is not,
     unless it looks exactly like Latin and the rest of the text is Latin.
     """
     words = {word for word in _WORD.findall(text) if not word.isascii()}

@@ -37,7 +37,7 @@ _CLASS_TOKEN = re.compile(rf"{_ESCAPE}|\[:\^?[a-z]+:\]|&&|--|~~|.", re.DOTALL)
 
 
 class PatternError(ValueError):
-    """A pattern is outside the dialect. `position` counts its characters from 1."""
+    """A pattern is invalid or unsupported. `position` is 1-based."""
 
     def __init__(self, position: int, reason: str) -> None:
         super().__init__(f"At character {position}: {reason}")
@@ -45,7 +45,7 @@ class PatternError(ValueError):
 
 
 class _Token(Struct):
-    """A piece of a pattern: where it starts, how it was written, and how RE2 gets it."""
+    """A pattern token: its position, its source text, and its RE2 translation."""
 
     position: int
     source: str
@@ -61,7 +61,7 @@ class _Token(Struct):
 
 
 def load_re2() -> Any:
-    """Return RE2. It is imported at the first use, so that servers without rules stay small."""
+    """Import RE2 lazily, to save memory on servers without rules."""
     import re2  # pyright: ignore[reportMissingTypeStubs]
 
     return re2
@@ -109,7 +109,8 @@ def _tokenize(pattern: str) -> list[_Token]:
         elif not opened and source[0] == "[":
             opened = offset + 1
         elif opened:
-            tokens[-1].source = "."  # Inside a class, brackets and stars are plain characters.
+            # Inside a character class, parentheses and quantifiers are literals.
+            tokens[-1].source = "."
         offset = found.end()
     if opened:
         raise PatternError(opened, "this [ is never closed. Write \\[ for the character itself.")
@@ -117,7 +118,7 @@ def _tokenize(pattern: str) -> list[_Token]:
 
 
 def _unsupported_reason(source: str, *, in_class: bool) -> str | None:
-    """Return why a piece of a pattern is not supported, or None."""
+    """Return why a token is unsupported, or None."""
     if in_class and source in ("&&", "--", "~~"):
         return f"{source} in a class is not supported. List the characters instead."
     if in_class and source == "[":
@@ -153,7 +154,7 @@ def _check_groups(tokens: Sequence[_Token]) -> None:
 
 
 def _check_counts(tokens: Sequence[_Token]) -> None:
-    """Refuse a pattern that grows too long when its counted repetitions are written out."""
+    """Reject a pattern that grows too large when its counted repetitions are expanded."""
     sums, last = [0], 0
     for token in tokens:
         if token.opens_group:
@@ -191,14 +192,14 @@ def _rewrite_boundaries(tokens: list[_Token]) -> None:
 
 
 def _is_punctuation(source: str) -> bool:
-    """Return whether a piece is one literal character that no word contains."""
+    """Return whether a token is a single literal non-word character."""
     if source[:1] == "\\":
         return not source[-1].isalnum() and len(source) == 2
     return source in tuple(" !\"#%&',-/:;<=>@`~")
 
 
 def _find_edge_tokens(tokens: Sequence[_Token], *, forward: bool) -> set[int]:
-    """Return the indices of the tokens that nothing is matched before, or after."""
+    """Return the indices of the tokens at the start, or the end, of a match."""
     opened: list[int] = []
     repeated: set[int] = set()
     for index, token in enumerate(tokens):
@@ -229,7 +230,7 @@ def _find_edge_tokens(tokens: Sequence[_Token], *, forward: bool) -> set[int]:
 
 
 def _translate_error(tokens: Sequence[_Token], message: str) -> PatternError:
-    """Return an error of RE2 with its place. RE2 quotes the wrong part behind a colon."""
+    """Add a position to an RE2 error. RE2 quotes the offending part after a colon."""
     reason, _, part = message.partition(": ")
     if "too large" in reason:
         return PatternError(1, "the pattern is too large. Use lower counts, or [a-z] for \\w.")
@@ -239,7 +240,7 @@ def _translate_error(tokens: Sequence[_Token], message: str) -> PatternError:
         for index, token in enumerate(tokens)
         if part
         and "".join(texts[index:]).startswith(part)
-        # A star that lacks its argument is not just any star.
+        # Only a quantifier with nothing to repeat can cause this error.
         and ("no argument" not in reason or not index or texts[index - 1][0] in "(|")
     ]
     return PatternError(positions[0] if positions else tokens[-1].position, f"{reason}.")

@@ -1,7 +1,7 @@
 """Hearth's own word lists for the presets, in English and German.
 
-The lists are short on purpose: they hold only words that are rarely harmless. Communities add their
-own words with a keyword rule. Entries have the form of keywords, with * as a wildcard.
+The lists are short on purpose: they hold only words that are rarely harmless. Guilds add their own
+words with a keyword rule. Entries have the form of keywords, with * as a wildcard.
 """
 
 from collections.abc import Sequence

@@ -1,4 +1,4 @@
-"""Decides which rules apply to a member in a place, and whether one of them catches a text."""
+"""Decides which automod rules apply to a member in a channel, and whether they match."""
 
 from collections.abc import Collection
 
@@ -20,7 +20,7 @@ KEYWORD_TRIGGERS = frozenset({Trigger.KEYWORD, Trigger.KEYWORD_PRESET, Trigger.M
 
 
 class Violation(Struct, frozen=True, gc=False):
-    """A rule that has caught a text."""
+    """A rule and the text that it matched."""
 
     rule: AutomodRule
     match: AutomodMatch
@@ -34,7 +34,7 @@ def is_subject_to_automod(snapshot: Snapshot, member: Member, user: User, wall_m
 
 
 def channel_ancestry(snapshot: Snapshot, channel: Channel) -> list[int]:
-    """Return the IDs of a channel and of those above it: a thread's channel, and the category."""
+    """Return the IDs of a channel and its ancestors: a thread's parent, and the category."""
     channel_ids = [channel.id]
     while (parent := snapshot.channels.get(channel.parent_id or 0)) is not None:
         channel_ids.append(parent.id)
@@ -43,7 +43,7 @@ def channel_ancestry(snapshot: Snapshot, channel: Channel) -> list[int]:
 
 
 def is_exempt(rule: AutomodRule, member: Member, channel_ids: Collection[int] = ()) -> bool:
-    """Return whether a rule leaves out a role of a member, or one of some places."""
+    """Return whether a rule exempts one of the member's roles or one of these channels."""
     roles, channels = rule.exempt_roles, rule.exempt_channels
     if roles and (rule.guild_id in roles or any(role in roles for role in member.roles)):
         return True
@@ -53,7 +53,7 @@ def is_exempt(rule: AutomodRule, member: Member, channel_ids: Collection[int] = 
 def match_post(
     rule: AutomodRule, matcher: KeywordMatcher | None, detector: SpamDetector, post: AutomodPost
 ) -> AutomodMatch | None:
-    """Return why a rule catches a post, or None."""
+    """Return why a rule matches a post, or None."""
     if matcher is not None:
         return matcher.find(post.submission)
     signs: tuple[str, ...] = ()
@@ -67,9 +67,9 @@ def match_post(
 def match_profile(
     rule: AutomodRule, matcher: KeywordMatcher, member: Member, user: User
 ) -> Violation | None:
-    """Return the catch of a rule in the names that a member has in a guild, or None.
+    """Match a rule against a member's names, and return the violation or None.
 
-    A nickname hides the account's names, so that members can mend a catch in the guild itself.
+    A nickname hides the account's names, so that members can fix a violation within the guild.
     """
     for name in [member.nick] if member.nick else [user.global_name, user.username]:
         if name and (match := matcher.find(Submission.from_texts(name))) is not None:

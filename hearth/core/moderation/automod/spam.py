@@ -1,4 +1,4 @@
-"""Recognises spam and floods of mentions, from a message and those shortly before it."""
+"""Detects spam and mention floods from a message and its recent history."""
 
 import re
 from collections import deque
@@ -11,19 +11,19 @@ from hearth.core.messages.mentions import mention_targets
 from hearth.core.moderation.automod.submission import Submission
 
 WINDOW_MS = 30_000
-"""Time in which earlier messages count as repetitions, or as part of a mention raid."""
+"""The window in which earlier messages count as repeats or as part of a mention raid."""
 
 NEW_ACCOUNT_AGE_MS = 24 * 3_600_000
 """Age below which an account or a membership is new."""
 
 MAX_TRACKED_MESSAGES = 2000
-"""Maximum recent messages that are remembered for one guild."""
+"""Maximum number of recent messages tracked per guild."""
 
 SHORT_TEXT_LENGTH = 10
-"""Characters below which a text may be said in several channels, such as "good night"."""
+"""Text up to this length, such as "good night", may be posted in several channels."""
 
 SPAM_THRESHOLD = 100
-"""Score from which a message is spam."""
+"""The score at which a message counts as spam."""
 
 SIGNAL_SCORES = {
     "repeated": 100,
@@ -32,17 +32,16 @@ SIGNAL_SCORES = {
     "invite": 50,
     "everyone": 50,
 }
-"""The score of each sign of spam."""
 
 RAID_AUTHORS, RAID_MENTIONS = 3, 20
-"""A mention raid: at least this many new members, who mention this many people and roles."""
+"""A mention raid: at least this many new members, who mention this many users and roles."""
 
 _EVERYONE = frozenset(("everyone", "here"))
 _INVITE = re.compile(r"(?:/invite|discord\.gg)/([A-Za-z0-9-]{2,40})", re.IGNORECASE)
 
 
 class AutomodPost(Struct, frozen=True, gc=False, kw_only=True):
-    """A text that a member writes. An `edit` repeats nothing."""
+    """Text submitted by a member. An `edit` never counts as a repeat."""
 
     submission: Submission
     author_id: int
@@ -54,7 +53,7 @@ class AutomodPost(Struct, frozen=True, gc=False, kw_only=True):
 
 
 def find_invite_codes(submission: Submission) -> list[str]:
-    """Return the codes of the first different invite links."""
+    """Return the codes of the first few distinct invite links."""
     texts = (
         variant.text
         for variant in submission.variants
@@ -68,12 +67,12 @@ def _find_mentions(post: AutomodPost) -> set[str]:
 
 
 def spam_score(signals: Iterable[str]) -> int:
-    """Return the sum of the points of some signs."""
+    """Return the total score of these signals."""
     return sum(SIGNAL_SCORES.get(signal, 0) for signal in signals)
 
 
 class SpamDetector:
-    """The last messages of one guild: hashes and counts only, never texts."""
+    """Tracks a guild's recent messages as hashes and counts, never as text."""
 
     def __init__(self) -> None:
         self._order: deque[tuple[int, int]] = deque()
@@ -84,7 +83,7 @@ class SpamDetector:
         """Time, author and number of mentions, for messages of new members."""
 
     def check_spam(self, post: AutomodPost) -> tuple[str, ...]:
-        """Remember a post; return its signs of spam if they reach the threshold."""
+        """Record a post, and return its spam signals if they reach the threshold."""
         folded = post.submission.prose
         channels = deque[int]() if post.edit or not folded else self._record(post, folded)
         linked = "http://" in folded or "https://" in folded
@@ -115,7 +114,7 @@ class SpamDetector:
         return channels
 
     def check_mentions(self, post: AutomodPost, limit: int, *, raids: bool) -> tuple[str, ...]:
-        """Remember a post; return a sign if it has too many mentions or is part of a raid."""
+        """Record a post, and return a signal if it has too many mentions or is part of a raid."""
         count = len(_find_mentions(post) - _EVERYONE)
         if count > limit:
             return ("mentions",)

@@ -1,4 +1,4 @@
-"""Prepares what a member wrote for the rules: each way in which readers can see it."""
+"""Expands submitted text into every variant that readers could see, for rule matching."""
 
 import re
 from collections.abc import Iterable, Iterator
@@ -11,14 +11,17 @@ from hearth.core.text.message_parts import TextPart
 from hearth.core.text.shortcodes import replace_shortcodes
 
 MAX_PROSE_LENGTH = 12_000
-"""Maximum characters that are compared for repeats. Only the URLs of embeds can exceed it."""
+"""Maximum number of characters that are compared for repeats.
+
+Only the URLs of embeds can exceed it.
+"""
 
 _NAME_NOISE = re.compile(r"[0-9][0-9._ -]{2,}[0-9]|[._]")
 """Counters, dates and separators. Rules against phone numbers or domains must not block photos."""
 
 
 class TextVariant(NamedTuple):
-    """One way to see a part. Patterns get `text`, and keywords get `key`."""
+    """One rendering of a message part. Patterns match `text`, and keywords match `key`."""
 
     text: str
     spaced: str
@@ -26,13 +29,13 @@ class TextVariant(NamedTuple):
     key: str
     """`spaced` in lowercase, with the same length."""
     folded: bool = False
-    """Whether a disguise was removed."""
+    """Whether obfuscation was removed."""
     source: bool = False
     """Whether this is the raw Markdown, which only rules about markup may match."""
 
 
 class Submission:
-    """The texts of one message, title or name. Link previews are not the author's, and stay out."""
+    """The text of a message, title or name. Link previews are not the author's and are excluded."""
 
     def __init__(self, parts: Iterable[TextPart]) -> None:
         self.parts = [part for part in parts if part.kind != "preview"]
@@ -42,7 +45,7 @@ class Submission:
 
     @classmethod
     def from_texts(cls, *texts: str) -> "Submission":
-        """Return the submission of some texts outside a message."""
+        """Build a submission from strings that are not part of a message."""
         return cls(TextPart("text", text) for text in texts if text)
 
     @property
@@ -52,7 +55,7 @@ class Submission:
 
     @property
     def variants(self) -> list[TextVariant]:
-        """The readings of all parts."""
+        """The variants of all parts."""
         if self._variants is None:
             parts = dict.fromkeys(self.parts)
             self._variants = [variant for part in parts for variant in _iter_variants(part)]
@@ -60,7 +63,7 @@ class Submission:
 
     @property
     def prose(self) -> str:
-        """The text without markup and disguises, equal for repeats that only look different."""
+        """The text without markup or obfuscation, for detecting disguised repeats."""
         pieces: list[str] = []
         for kind, text in self.parts:
             if kind != "name":  # Pasted screenshots all have the same name.
@@ -84,7 +87,7 @@ def _views(source: str) -> Iterator[str]:
     tokens = parse(source)
     yield (visible := visible_text(tokens))
     yield replace_shortcodes(visible)
-    if "||" in source:  # The edge of a spoiler sets a word apart.
+    if "||" in source:  # A spoiler boundary is also a word boundary.
         edges = "spoiler", "spoiler_end"
         yield visible_text(
             MarkdownToken("text", " ") if token.kind in edges else token for token in tokens

@@ -1,7 +1,7 @@
-"""Decides where a word starts and ends, following Unicode's word boundaries (UAX #29).
+"""Finds word boundaries, based on Unicode's UAX #29.
 
-Unlike there, underscores, periods, colons and most apostrophes separate words, so that a keyword
-is found in `my_cat.png` and "cat's". Scripts without spaces get rules in place of a dictionary.
+Unlike in UAX #29, underscores, periods, colons and most apostrophes separate words, so a keyword
+matches in `my_cat.png` and "cat's". Scripts without spaces use heuristics instead of a dictionary.
 """
 
 import re
@@ -10,7 +10,7 @@ from functools import lru_cache
 from hearth.core.text.unicode import unicode_pattern
 
 MIN_UNSPACED_LENGTH = 4
-"""Letters from which a keyword matches inside text without spaces. An ideograph counts twice."""
+"""Minimum keyword length for matching inside unspaced text. An ideograph counts twice."""
 
 _CLASSES = (
     r"(?P<other>[\p{Me}\p{Variation_Selector}\p{Extended_Pictographic}])|(?P<mark>\p{M})"
@@ -49,7 +49,7 @@ def is_word_character(character: str) -> bool:
 
 
 def is_word_boundary(text: str, index: int, keyword: str, *, end: bool) -> bool:
-    """Return whether a keyword can start before `text[at]`, or with `end`, stop there."""
+    """Return whether a keyword can start before `text[index]`, or with `end`, stop there."""
     if not 0 < index < len(text):
         return True
     if _INNER_PUNCTUATION.match(text, index if end else index - 1):
@@ -63,7 +63,7 @@ def is_word_boundary(text: str, index: int, keyword: str, *, end: bool) -> bool:
         # A vowel sign on a Latin letter is decoration.
         return before == "other" or (text[index - 1].isascii() and text[index] > "\u036f")
     if "other" in (before, after):
-        # An emoji stands alone anywhere, but the keyword ":p" is no part of "key:p".
+        # An emoji stands alone anywhere, but the keyword ":p" must not match in "key:p".
         edge, neighbor = (keyword[-1], after) if end else (keyword[0], before)
         return neighbor != "letter" or not edge.isascii()
     if before == after == "hangul":

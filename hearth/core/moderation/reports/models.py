@@ -1,4 +1,4 @@
-"""Reports by members, and appeals against bans. Discord has no documented form for them."""
+"""Member reports and ban appeals. Discord has no documented API for them."""
 
 from typing import Annotated, Any, Literal
 
@@ -10,7 +10,7 @@ from hearth.core.users.models import UserObject
 from hearth.core.wire_names import wire_name
 
 OPEN = "open"
-"""The state of a report or appeal until somebody decides it."""
+"""The state of a report or appeal until someone decides it."""
 
 AUTOMOD_FAULT = "automod_fault"
 """The category of the server's own report that an automod rule has failed."""
@@ -28,12 +28,12 @@ class QuotedMessage(Struct, frozen=True, gc=False, kw_only=True):
 
 @wire_name("Report")
 class Report(Struct, frozen=True, gc=False, kw_only=True):
-    """A member's report on the person `user_id`, and on their message if there is a `message_id`.
+    """A member's report on the user `user_id`, and on their message if there is a `message_id`.
 
-    `names` and `bio` are the person's profile at that time. A message in a thread has `parent_id`,
-    so that access can be decided after the thread is gone. `seen` tells whether the reporter has
-    read the outcome. The server's own reports have no reporter. A report about a direct message
-    has no guild, and only operators see it.
+    `names` and `bio` are the user's profile at that time. A message in a thread has `parent_id`, so
+    that access can be decided after the thread is gone. `seen` tells whether the reporter has read
+    the outcome. The server's own reports have no reporter. A report about a direct message has no
+    guild, and only operators see it.
     """
 
     id: int
@@ -73,7 +73,7 @@ class Appeal(Struct, frozen=True, gc=False, kw_only=True):
     seen: bool = False
 
 
-# Replies
+# Responses
 
 
 class QuoteObject(Struct, gc=False, kw_only=True):
@@ -87,7 +87,7 @@ class QuoteObject(Struct, gc=False, kw_only=True):
 
 
 class Case(Struct, gc=False, kw_only=True):
-    """The parts that reports and appeals share in replies."""
+    """The parts that reports and appeals share in responses."""
 
     id: str
     guild_id: str | None
@@ -148,7 +148,7 @@ class AppealObject(Case, gc=False, kw_only=True):
 
 
 class MyBanObject(Struct, gc=False, kw_only=True):
-    """A ban as the banned person sees it. After an accepted appeal, it is `lifted`."""
+    """A ban as the banned user sees it. After an accepted appeal, it is `lifted`."""
 
     guild_id: str
     guild_name: str
@@ -159,7 +159,7 @@ class MyBanObject(Struct, gc=False, kw_only=True):
 
 
 class MyCasesObject(Struct, gc=False, kw_only=True):
-    """A person's own reports and bans, the newest first."""
+    """A user's own reports and bans, newest first."""
 
     reports: list[MyReportObject]
     bans: list[MyBanObject]
@@ -203,14 +203,16 @@ class AppealCreate(Struct, kw_only=True):
 
 
 class AppealDecision(Struct, kw_only=True):
-    """Body of decide_appeal. The banned person reads the `answer`."""
+    """Body of decide_appeal. The banned user reads the `answer`."""
 
     state: Literal["accepted", "denied"]
     answer: Text = ""
 
 
 class QueueQuery(Struct, kw_only=True):
-    """Query of list_reports and list_appeals: the open or the `decided` ones, the newest first."""
+    """Query parameters for list_reports and list_appeals: the open or the `decided` ones, newest
+    first.
+    """
 
     decided: bool = False
     before: Snowflake | None = None

@@ -1,4 +1,4 @@
-"""Reads of reports and appeals: a part of the `MetadataStore` port."""
+"""The `MetadataStore` queries for reports and appeals."""
 
 from typing import Protocol
 
@@ -26,13 +26,11 @@ class ReportStore(Protocol):
     async def list_all_reports(
         self, exclude_user_id: int, limit: int, before: int, decided: bool
     ) -> list[Report]:
-        """Return a page of the reports of all guilds, except those about the user
-        `exclude_user_id`.
-        """
+        """Return a page of reports across all guilds, except those about `exclude_user_id`."""
         ...
 
     async def list_reports_by_user(self, reporter_id: int) -> list[Report]:
-        """Return the reports that a person has made."""
+        """Return the reports that a user has made."""
         ...
 
     async def list_open_reports(self, guild_id: int | None, message_id: int) -> list[Report]:
@@ -40,7 +38,7 @@ class ReportStore(Protocol):
         ...
 
     async def get_report_subjects(self, guild_id: int) -> set[ReportSubject]:
-        """Return the users and places that a guild's open reports are about."""
+        """Return the users and channels that a guild's open reports are about."""
         ...
 
     async def get_appeal(self, appeal_id: int) -> Appeal | None:
@@ -52,16 +50,16 @@ class ReportStore(Protocol):
     ) -> list[Appeal]:
         """Return appeals like `list_reports`, of all guilds for None.
 
-        Open appeals against a ban that has ended are left out.
+        Open appeals against a ban that has ended are omitted.
         """
         ...
 
     async def list_appeals_by_user(self, user_id: int) -> list[Appeal]:
-        """Return the appeals that a person has made."""
+        """Return the appeals that a user has made."""
         ...
 
     async def list_user_bans(self, user_id: int) -> list[Ban]:
-        """Return a person's bans in all guilds."""
+        """Return a user's bans in all guilds."""
         ...
 
     async def list_reports_decided_before(self, wall_ms: int, limit: int) -> list[Report]:

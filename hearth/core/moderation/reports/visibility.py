@@ -1,4 +1,4 @@
-"""The rule for who learns of a report: in the queue, in the member list, and by an event."""
+"""Decides who can see a report in the queue, the member list and events."""
 
 from msgspec import Struct
 
@@ -17,11 +17,11 @@ class ReportSubject(Struct, frozen=True, gc=False):
 
     @classmethod
     def from_report(cls, report: Report) -> "ReportSubject":
-        """Return the subject of a report."""
+        """Return a report's subject."""
         return cls(report.user_id, report.parent_id or report.channel_id, report.private_thread)
 
     def is_visible_to(self, snapshot: Snapshot, member: Member, wall_ms: int) -> bool:
-        """Return whether a member could read the reported place, and is not the one reported."""
+        """Return whether a member can read the reported channel and is not the reported user."""
         if self.user_id == member.user_id:
             return False
         if (

@@ -44,9 +44,10 @@ T = TypeVar("T", bound=Struct)
 
 
 def compute_effects(pairs: Iterable[EntityChange]) -> tuple[Effect, ...]:
-    """Return the effects of a change, in the order in which an undo must take them back.
+    """Return a change's effects in the order in which they must be reverted.
 
-    Deleted things return first, because other effects name them. Created things go last.
+    Deleted objects are restored first, because other effects reference them. Created objects are
+    removed last.
     """
     first: list[Effect] = []
     changes: list[Effect] = []
@@ -107,17 +108,17 @@ def _diff_overwrites(old: Channel, new: Channel) -> Iterator[OverwriteChanged]:
 
 
 def get_json_field(entity: Struct, field: str) -> Any:
-    """Return a field as JSON has it."""
+    """Return a field's value in its JSON form."""
     return msgspec.json.decode(msgspec.json.encode(getattr(entity, field)))
 
 
 def with_json_field(entity: T, field: str, value: Any) -> T:
-    """Return an object with a value that `get_json_field` gave."""
+    """Return a copy with one field set to a value from `get_json_field`."""
     return msgspec.convert({**msgspec.to_builtins(entity), field: value}, type(entity))
 
 
 def conflict_keys(effect: Effect) -> list[Hashable]:
-    """Return what an effect touches. Two effects collide if they have a spot in common."""
+    """Return the keys that an effect modifies. Two effects conflict if they share a key."""
     match effect:
         case FieldChanged(field="permissions"):
             return [(effect.id, bit) for bit in _bits(effect.old ^ effect.new)]
@@ -137,12 +138,12 @@ def conflict_keys(effect: Effect) -> list[Hashable]:
 
 
 def role_holder_key(role_id: int, user_id: int) -> Hashable:
-    """Return the spot of a member's role."""
+    """Return the conflict key for a role assignment."""
     return "holder", role_id, user_id
 
 
 def removal_key(user_id: int) -> Hashable:
-    """Return the spot of a membership."""
+    """Return the conflict key for a membership."""
     return "removed", user_id
 
 
@@ -164,7 +165,7 @@ def effect_subject_ids(effect: Effect) -> tuple[int, ...]:
 
 
 def changed_bits(effect: OverwriteChanged) -> int:
-    """Return the permissions that an effect allowed, denied or set free."""
+    """Return the permission bits that an effect allowed, denied or cleared."""
     old, new = effect.old, effect.new
     allow = (old.allow if old else 0) ^ (new.allow if new else 0)
     return allow | (old.deny if old else 0) ^ (new.deny if new else 0)

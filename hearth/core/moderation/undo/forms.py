@@ -1,4 +1,4 @@
-"""Requests and replies that list and undo actions of moderators. Discord has none of them."""
+"""Request and response models for undoing moderator actions. These are Hearth extensions."""
 
 from typing import Annotated, Any, Literal
 
@@ -15,16 +15,19 @@ Period = Annotated[int, Meta(ge=1, le=365 * DAY_S)]
 Ids = Annotated[list[Snowflake], Meta(max_length=1000)]
 
 EffectStatus = Literal["ready", "done", "changed", "gone", "forbidden", "limit"]
-"""How an effect stands: it can be taken back, or is as before already, or was changed since, or its
-subject no longer exists, or the caller lacks a right, or a limit of the guild is in the way."""
+"""Whether an effect can be reverted.
+
+In order: it can be, it already was, it has changed since, its subject is gone, the caller lacks a
+permission, or a guild limit prevents it.
+"""
 
 
 @wire_name("undo_forms.EffectObject")
 class UndoEffectObject(Struct, kw_only=True):
-    """One effect of an action. `id` and `name` belong to its channel, role or user.
+    """One effect of an action. `id` and `name` identify its channel, role or user.
 
-    `key` is the changed field, or the role or member of an overwrite. `count` numbers messages or
-    members. If `count` is one member, `user_id` is that member.
+    `key` is the changed field, or an overwrite's role or member. `count` is the number of messages
+    or members. For a single member, `user_id` identifies them.
     """
 
     kind: str
@@ -41,7 +44,7 @@ class UndoEffectObject(Struct, kw_only=True):
 
 @wire_name("undo_forms.ActionObject")
 class ModeratorActionObject(Struct, kw_only=True):
-    """An action of a moderator. After `expires_at` it cannot be undone."""
+    """A moderator's action. After `expires_at` it cannot be undone."""
 
     id: str
     user_id: str | None
@@ -53,7 +56,7 @@ class ModeratorActionObject(Struct, kw_only=True):
 
 
 class ActionsObject(Struct, kw_only=True):
-    """Actions, the newest first, and the users that they name. `before` leads to the next page."""
+    """Actions, newest first, and the users they reference. `before` is the next page's cursor."""
 
     actions: list[ModeratorActionObject]
     users: list[UserObject]
@@ -62,7 +65,7 @@ class ActionsObject(Struct, kw_only=True):
 
 
 class ActionsQuery(Struct, kw_only=True):
-    """Query of list_moderator_actions. `deleted` asks for deletions only."""
+    """Query parameters for list_moderator_actions. `deleted` asks for deletions only."""
 
     user_id: Snowflake | None = None
     deleted: bool = False
@@ -93,7 +96,7 @@ class UndoOwnForm(Struct, kw_only=True):
 
 
 class UndoneObject(Struct, kw_only=True):
-    """The actions that were taken back, and those of which some or all effects are `left`."""
+    """The undone actions, and those with some or all effects `left` in place."""
 
     undone: list[str]
     left: list[ModeratorActionObject]

@@ -1,4 +1,4 @@
-"""Recorded actions of moderators, and what is kept so that they can be undone.
+"""Recorded moderator actions, and the data retained for undoing them.
 
 New fields need a default, because effects are stored as JSON.
 """
@@ -18,7 +18,7 @@ Subject = Literal["guild", "channel", "role", "member"]
 
 
 class FieldChanged(Struct, frozen=True, tag="field"):
-    """One field of a stored object, with both values as JSON has them."""
+    """A changed field, with its old and new values in JSON form."""
 
     subject: Subject
     id: int
@@ -71,7 +71,7 @@ class RoleDeleted(Struct, frozen=True, tag="role_deleted"):
 
 
 class MembersRemoved(Struct, frozen=True, tag="removed", omit_defaults=True):
-    """Members who were kicked, banned or pruned. Each person has a `RetainedMember`."""
+    """Members who were kicked, banned or pruned. Each user has a `RetainedMember`."""
 
     user_ids: tuple[int, ...]
     threads: tuple[tuple[int, int], ...] = ()
@@ -105,7 +105,7 @@ class ModeratorAction(Struct, frozen=True, kw_only=True):
     """One action in a guild with its effects. Deleted messages are rows of `RetainedMessage`.
 
     `action_type` and `target_id` are those of the audit log. `user_id` is None for the operator and
-    the server. `undoes` is the action that this one took back.
+    the server. `undoes` is the action that this one undid.
     """
 
     id: int
@@ -160,9 +160,9 @@ class RetainedMessage(Struct, frozen=True, gc=False, kw_only=True):
 
 @wire_name("KeptBlob")
 class RetainedBlob(Struct, frozen=True, gc=False, kw_only=True):
-    """Keeps the file of a deleted message, or an image, which has its `asset`.
+    """Retains a deleted message's file, or an image together with its `asset`.
 
-    `name` is the ID of the attachment or the path of the image. `user_id` owns the image.
+    `name` is the attachment ID or the image path. `user_id` owns the image.
     """
 
     action_id: int

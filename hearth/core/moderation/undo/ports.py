@@ -1,4 +1,4 @@
-"""Reads of what can be undone and restored: a part of the `MetadataStore` port."""
+"""The `MetadataStore` queries for undoing moderator actions."""
 
 from collections.abc import Iterable
 from typing import Protocol
@@ -15,16 +15,16 @@ from hearth.core.webhooks.models import Webhook
 
 
 class UndoStore(Protocol):
-    """Actions of moderators and what is kept for them.
+    """Moderator actions and their retained data.
 
-    Kept rows are deleted with their action, and with the user that they belong to. Deleting a
-    `RetainedMember` deletes all kept memberships of the user in the guild.
+    Retained rows are deleted with their action or their user. Deleting a `RetainedMember` deletes
+    all of that user's retained memberships in the guild.
     """
 
     async def get_moderator_actions(
         self, guild_id: int, ids: Iterable[int]
     ) -> list[ModeratorAction]:
-        """Return a guild's actions with these IDs, the newest first."""
+        """Return a guild's actions with these IDs, newest first."""
         ...
 
     async def list_undoable_actions(
@@ -37,7 +37,7 @@ class UndoStore(Protocol):
         user_id: int | None = None,
         deleted: bool = False,
     ) -> list[ModeratorAction]:
-        """Return actions that are not undone, the newest first; with `deleted`, deletions only."""
+        """Return actions that are not undone, newest first; with `deleted`, deletions only."""
         ...
 
     async def list_actions_by_target(
@@ -47,19 +47,19 @@ class UndoStore(Protocol):
         ...
 
     async def list_expired_actions(self, before: int, limit: int) -> list[ModeratorAction]:
-        """Return actions of all guilds below an ID, the oldest first."""
+        """Return actions of all guilds below an ID, oldest first."""
         ...
 
     async def list_unfinished_restores(self) -> list[ModeratorAction]:
-        """Return the actions that are undone and still have kept messages."""
+        """Return the actions that are undone and still have retained messages."""
         ...
 
     async def list_deleted_channels(self, guild_id: int) -> list[tuple[DeletedChannel, Channel]]:
-        """Return the deleted channels of a guild, by ID."""
+        """Return a guild's deleted channels, by ID."""
         ...
 
     async def is_channel_deleted(self, channel_id: int) -> bool:
-        """Return whether a channel, or the channel of a thread, is deleted and kept."""
+        """Return whether a channel, or a thread's parent, is soft-deleted."""
         ...
 
     async def list_hidden_webhooks(self, guild_id: int) -> list[Webhook]:
@@ -75,11 +75,11 @@ class UndoStore(Protocol):
         ...
 
     async def count_retained_messages(self, action_ids: Iterable[int]) -> dict[int, dict[int, int]]:
-        """Return the numbers of kept messages, by action and channel."""
+        """Return the numbers of retained messages, by action and channel."""
         ...
 
     async def list_retained_messages(self, action_id: int, limit: int) -> list[RetainedMessage]:
-        """Return the oldest kept messages of an action."""
+        """Return the oldest retained messages of an action."""
         ...
 
     async def list_retained_copies(self, message_id: int) -> list[RetainedMessage]:
@@ -89,5 +89,5 @@ class UndoStore(Protocol):
     async def list_retained_messages_by_author(
         self, author_id: int, after: int, limit: int
     ) -> list[RetainedMessage]:
-        """Return a user's kept messages above an ID, the oldest first."""
+        """Return a user's retained messages above an ID, oldest first."""
         ...

@@ -1,4 +1,4 @@
-"""Decides when an email about missed messages is due, and writes it."""
+"""Schedules and renders digest emails about missed messages."""
 
 from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime, time, timedelta
@@ -20,22 +20,22 @@ from hearth.core.notifications.formatting import ChannelLocation, MessageExcerpt
 from hearth.core.notifications.models import NotificationPreferences, find_time_zone
 
 DIGEST_DELAY_MS: Final = 15 * 60_000
-"""Time that a message stays unread before an email mentions it."""
+"""How long a message must stay unread before it appears in a digest."""
 
 DIGEST_INTERVAL_MS: Final = 3_600_000
-"""Time between two emails to one person."""
+"""Minimum time between digests for one user."""
 
 DEBOUNCE_MS: Final = 2 * 60_000
-"""Time without a new message before an email is sent, so that a conversation arrives as one."""
+"""Quiet time before sending, so that a conversation arrives in a single digest."""
 
 MAX_DEBOUNCE_MS: Final = 10 * 60_000
-"""Time after which an email no longer waits for the end of a conversation."""
+"""Maximum time that a digest waits for a conversation to end."""
 
 DAILY_SEND_TIME: Final = time(8)
-"""When daily emails are sent, in the person's time zone."""
+"""When daily emails are sent, in the user's time zone."""
 
 MAX_LISTED_MESSAGES: Final = 25
-"""Messages that one email lists. Further ones are counted."""
+"""Messages that one email lists. The rest are counted."""
 
 
 class DigestSection(Struct, frozen=True, kw_only=True):
@@ -48,10 +48,10 @@ class DigestSection(Struct, frozen=True, kw_only=True):
 def digest_due_ms(
     oldest_ms: int, newest_ms: int, last_ms: int, preferences: NotificationPreferences
 ) -> int:
-    """Return when an email about missed messages is due, in epoch milliseconds.
+    """Return when a digest is due, in epoch milliseconds.
 
-    `oldest_ms` and `newest_ms` are the times of the first and the last of them. `last_ms` is the
-    time of the last email, or 0.
+    `oldest_ms` and `newest_ms` are the times of the first and last missed message. `last_ms` is the
+    time of the previous digest, or 0.
     """
     if preferences.mail == "daily":
         return _next_daily_send_ms(oldest_ms, preferences.time_zone)
@@ -77,9 +77,9 @@ def render_digest(
     links: Mapping[str, str],
     text: bool,
 ) -> OutgoingEmail:
-    """Return the email about missed messages. Without `text`, it names nobody and no place.
+    """Render a digest. Without `text`, it reveals no users or channels.
 
-    `links` has the URLs of the server (`origin`) and of the page that ends these emails (`stop`).
+    `links` holds the server URL (`origin`) and the unsubscribe URL (`stop`).
     """
     origin, strings = links["origin"], texts.digest
     mentions = sum(len(section.messages) for section in sections if section.location.guild_id)

@@ -1,4 +1,4 @@
-"""E-mail: addresses of people, letters that wait, digests, and known devices."""
+"""Email models: addresses, the outgoing queue, digests and known devices."""
 
 import re
 from typing import Annotated
@@ -11,7 +11,7 @@ from hearth.core.validation import FormProblem
 from hearth.core.wire_names import wire_name
 
 MAX_ADDRESS_LENGTH = 254
-"""Maximum characters of an address (RFC 5321)."""
+"""Maximum length of an address (RFC 5321)."""
 
 _LABEL = r"[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?"
 _ADDRESS = re.compile(rf"[\w.!#$%&'*+/=?^`{{|}}~-]{{1,64}}@{_LABEL}(?:\.{_LABEL})*", re.A | re.I)
@@ -19,18 +19,18 @@ _ADDRESS = re.compile(rf"[\w.!#$%&'*+/=?^`{{|}}~-]{{1,64}}@{_LABEL}(?:\.{_LABEL}
 
 @wire_name("MailAddress")
 class EmailAddress(Struct, frozen=True, gc=False, kw_only=True):
-    """A person's e-mail address: sealed, and as a keyed hash that finds it."""
+    """A user's email address, encrypted, with a keyed hash for lookups."""
 
     user_id: int
     address: bytes
     hash: bytes
     verified_at_ms: int | None = None
-    """When the person confirmed the address; None until then."""
+    """When the user confirmed the address; None until then."""
 
 
 @wire_name("QueuedLetter")
 class QueuedEmail(Struct, frozen=True, gc=False, kw_only=True):
-    """A letter that waits for the mail server. `content` is a sealed `OutgoingEmail`."""
+    """An email in the outgoing queue. `content` is an encrypted `OutgoingEmail`."""
 
     id: int
     user_id: int
@@ -42,7 +42,7 @@ class QueuedEmail(Struct, frozen=True, gc=False, kw_only=True):
 
 @wire_name("Digest")
 class Digest(Struct, frozen=True, gc=False, kw_only=True):
-    """The last digest that a person got, and the newest message in it."""
+    """The last digest that a user got, and the newest message in it."""
 
     user_id: int
     sent_at_ms: int
@@ -51,7 +51,7 @@ class Digest(Struct, frozen=True, gc=False, kw_only=True):
 
 @wire_name("KnownDevice")
 class KnownDevice(Struct, frozen=True, gc=False, kw_only=True):
-    """A device from which a person has logged in, as a keyed hash."""
+    """A device from which a user has logged in, as a keyed hash."""
 
     user_id: int
     hash: bytes
@@ -59,11 +59,11 @@ class KnownDevice(Struct, frozen=True, gc=False, kw_only=True):
 
 
 EmailInput = Annotated[str, Meta(max_length=320)]
-"""An e-mail address, as somebody types it."""
+"""An email address, as someone types it."""
 
 
 def email_address_problem(text: str) -> FormProblem | None:
-    """Return what is wrong with an e-mail address, or None."""
+    """Return the validation error for an email address, or None."""
     local, _, domain = deliverable_email(text).partition("@")
     dots = local.startswith(".") or local.endswith(".") or ".." in local
     # Email software decodes "=?…?=" (RFC 2047), and would write to another address.
@@ -85,6 +85,6 @@ class VerifyEmailForm(Struct, kw_only=True):
 
 @wire_name("Verified")
 class VerifiedEmailObject(Struct, gc=False, kw_only=True):
-    """The account whose address is confirmed now. The link does not log anybody in."""
+    """The account whose address is confirmed now. The link does not log anyone in."""
 
     user_id: str

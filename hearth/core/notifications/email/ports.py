@@ -1,4 +1,4 @@
-"""The port of the mail server."""
+"""Interfaces for sending email and for email-related queries."""
 
 from typing import Protocol
 
@@ -10,34 +10,34 @@ from hearth.core.notifications.push.ports import DeliveryResult
 
 
 class OutgoingEmail(Struct, frozen=True, gc=False, kw_only=True):
-    """An email to one person, as plain text and as HTML."""
+    """An email to one user, as plain text and as HTML."""
 
     to: str
     subject: str
     text: str
     html: str = ""
     unsubscribe: str = ""
-    """The URL that ends emails of this kind, for the header List-Unsubscribe."""
+    """The URL for the List-Unsubscribe header."""
     id: str = ""
-    """Is the same in each attempt. Mailboxes drop a second copy with the same Message-ID."""
+    """Stable across retries, so that mailboxes drop duplicates by Message-ID."""
 
 
 class Mailer(Protocol):
     """The operator's mail server."""
 
     async def send(self, email: OutgoingEmail) -> DeliveryResult:
-        """Send a letter. Never raises for a failure of the server.
+        """Send an email. Mail server failures are returned, never raised.
 
-        `refused` means that this letter will never be accepted. The answer is never `gone`.
+        `refused` means a permanent rejection. The result is never `gone`.
         """
         ...
 
 
 class EmailStore(Protocol):
-    """Addresses, waiting letters, digests and known devices."""
+    """Email addresses, queued emails, digests and known devices."""
 
     async def get_email_address(self, user_id: int) -> EmailAddress | None:
-        """Return a person's e-mail address."""
+        """Return a user's email address."""
         ...
 
     async def find_email_addresses(self, hash: bytes) -> list[EmailAddress]:
@@ -45,19 +45,19 @@ class EmailStore(Protocol):
         ...
 
     async def get_verified_email_user_ids(self) -> set[int]:
-        """Return the IDs of all people with a confirmed address."""
+        """Return the IDs of all users with a verified address."""
         ...
 
     async def list_due_emails(self, wall_ms: int, limit: int) -> list[QueuedEmail]:
-        """Return letters that are due at `wall_ms`, the longest waiting first."""
+        """Return the emails due at `wall_ms`, longest waiting first."""
         ...
 
     async def get_last_digest(self, user_id: int) -> Digest | None:
-        """Return the last digest of a person."""
+        """Return a user's last digest."""
         ...
 
     async def list_known_devices(self, user_id: int) -> list[KnownDevice]:
-        """Return the devices from which a person has logged in, the latest first."""
+        """Return the devices from which a user has logged in, latest first."""
         ...
 
     async def list_mentions_after(self, message_id: int, limit: int) -> list[Mention]:

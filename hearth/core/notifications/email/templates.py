@@ -1,6 +1,6 @@
-"""Writes letters: the same blocks as plain text and as simple HTML.
+"""Renders emails from blocks, as both plain text and simple HTML.
 
-Names and messages stay text in both. `truncate_line` keeps them from adding headers or lines.
+Names and messages are never treated as markup. `truncate_line` prevents header and line injection.
 """
 
 from collections.abc import Iterable, Sequence
@@ -25,7 +25,7 @@ _FOOTER_STYLE = "font-size:.875rem;opacity:.75"
 
 
 class EmailHeading(NamedTuple):
-    """The title of a part, such as the name of a channel."""
+    """A section heading, such as a channel name."""
 
     text: str
 
@@ -62,7 +62,7 @@ def render_email(
     unsubscribe: str = "",
     language: str = "en",
 ) -> OutgoingEmail:
-    """Return a letter with these blocks, and the small print below them."""
+    """Render an email from content blocks and a footer."""
     footer = [*footer]
     text = "\n\n".join(_render_text(block) for block in blocks)
     html = "".join(_render_html(block) for block in blocks)
@@ -89,7 +89,7 @@ def render_account_email(
     server: str,
     facts: str = "",
 ) -> OutgoingEmail:
-    """Return a letter about an account, with a button that opens `url`."""
+    """Render an account email with a button that opens `url`."""
     values = {"user": user, "server": server, "facts": facts}
     blocks: list[EmailBlock] = [block.format(**values) for block in template.text]
     blocks.append(EmailButton(template.button, url))

@@ -1,4 +1,4 @@
-"""Reasons why a notification did not arrive: a short name for programs, and a sentence."""
+"""Notification delivery errors, each with a stable key and a message."""
 
 import re
 from typing import Final
@@ -26,7 +26,7 @@ DELIVERY_ERRORS: Final = {
     "google_refused": "Google refused the notification ({detail}).",
     "mail_refused": "The mail server does not accept your address.",
 }
-"""Sentences by name. Names never change, because clients have texts for them."""
+"""Messages by key. Clients translate the keys, and the messages are stored, so change neither."""
 
 _DETAIL: Final = re.compile(r" \([^()]*\)\.$")
 
@@ -39,5 +39,5 @@ _NAMES: Final = {_strip_detail(text): name for name, text in DELIVERY_ERRORS.ite
 
 
 def delivery_error_name(text: str | None) -> str | None:
-    """Return the name of a sentence, also of one that was stored earlier."""
+    """Return the key for an error message, including a previously stored one."""
     return None if text is None else _NAMES.get(_strip_detail(text))

@@ -1,4 +1,4 @@
-"""Devices that people registered for notifications: stored rows, forms and replies."""
+"""Stored rows, requests and responses for push devices."""
 
 from collections.abc import Iterable
 from typing import Annotated, Literal
@@ -12,10 +12,10 @@ from hearth.core.validation import FormProblem
 from hearth.core.wire_names import wire_name
 
 MAX_DEVICES = 20
-"""Maximum devices per person. One more replaces the device whose login was unused the longest."""
+"""Devices per user. A new one evicts the device with the least recently used session."""
 
 MAX_ADDRESS_LENGTH = 2048
-"""Maximum length of the address that a push service gave to a device."""
+"""Maximum length of a push endpoint or token."""
 
 PushProvider = Literal["web_push", "unified_push", "gcm"]
 """The kind of a push service. `gcm` is Discord's name for Firebase Cloud Messaging."""
@@ -23,7 +23,7 @@ PushProvider = Literal["web_push", "unified_push", "gcm"]
 
 @wire_name("StoredDevice")
 class StoredDevice(Struct, frozen=True, gc=False, kw_only=True):
-    """A registered device. `address` and `auth` are sealed, because they allow sending to it.
+    """A registered device. `address` and `auth` are encrypted, because they allow sending to it.
 
     `login` is the hash of the token that registered the device. Revoking the token deletes the
     device. `mark` is a keyed hash of the address, which finds the device again.
@@ -43,7 +43,7 @@ class StoredDevice(Struct, frozen=True, gc=False, kw_only=True):
 
 @wire_name("DeviceUse")
 class DeviceUse(Struct, frozen=True, gc=False, kw_only=True):
-    """The result of sending to a device: the time of the last success, and the last fault since."""
+    """A device's last successful delivery time, and the latest error since then."""
 
     device_id: int
     sent_at_ms: int | None = None
@@ -78,9 +78,9 @@ class DeviceDelete(Struct, kw_only=True):
 
 
 class DeviceObject(Struct, gc=False, kw_only=True):
-    """A device as its owner sees it. `fault` is a sentence about the last failed notification.
+    """A registered device. `fault` is the error message for the last failed notification.
 
-    `fault_name` is its short name, from which clients can make a text in another language.
+    `fault_name` is its key, which clients can translate.
     """
 
     id: str
@@ -93,7 +93,7 @@ class DeviceObject(Struct, gc=False, kw_only=True):
 
 
 class DevicesObject(Struct, gc=False, kw_only=True):
-    """A person's devices, and the key that browsers need to subscribe (RFC 8292)."""
+    """A user's devices, and the key that browsers need to subscribe (RFC 8292)."""
 
     vapid_key: str
     devices: list[DeviceObject]
@@ -109,7 +109,7 @@ class DeviceTestObject(Struct, gc=False, kw_only=True):
 
 
 def device_object(device: StoredDevice, use: DeviceUse | None) -> DeviceObject:
-    """Return a device as its owner sees it."""
+    """Serialize a device for its owner."""
     sent_at_ms = None if use is None else use.sent_at_ms
     return DeviceObject(
         id=str(device.id),

@@ -1,4 +1,4 @@
-"""The port of the ways to notify a person who has no client open: push services and e-mail."""
+"""The interface for push transports, and the types that they exchange."""
 
 from typing import Literal, Protocol
 
@@ -19,7 +19,7 @@ class Notification(
     """`read` says that everything under this tag was read elsewhere."""
     at_ms: int
     badge: int = 0
-    """Unread mentions and DMs of the person, for the badge of the app."""
+    """The user's unread mention and DM count, for the app badge."""
     silent: bool = False
     icon: str = ""
     """The path of the sender's image."""
@@ -37,9 +37,9 @@ class Notification(
 
 
 class Device(Struct, frozen=True, gc=False, kw_only=True, forbid_unknown_fields=True):
-    """A device that a person registered, with the address that its push service gave it.
+    """A device that a user registered, with the address that its push service gave it.
 
-    The address and `auth` are secrets: anybody who knows them can send to the device.
+    The address and `auth` are secrets: anyone who knows them can send to the device.
     """
 
     id: int
@@ -52,22 +52,22 @@ class Device(Struct, frozen=True, gc=False, kw_only=True, forbid_unknown_fields=
 
 
 class DeliveryResult(Struct, frozen=True, gc=False, kw_only=True):
-    """The answer of a push service.
+    """The result of a delivery attempt.
 
-    `gone` means that the device must be forgotten. `later` means that the service is busy or cannot
-    be reached. `refused` means that trying again does not help; `reason` is a sentence for people.
+    `gone` means that the device must be removed. `later` means that the service is busy or
+    unreachable. `refused` is a permanent failure. `reason` is a human-readable message.
     """
 
     result: Literal["sent", "gone", "later", "refused"]
     wait_s: float = 0.0
     reason: str = ""
     remedy: str = ""
-    """Advice for the operator, if the service has refused the server and not the device."""
+    """Advice for the operator, if the service has rejected the server and not the device."""
 
 
 class PushTransport(Protocol):
-    """One push service, or one kind of them."""
+    """Delivers notifications through one type of push service."""
 
     async def send(self, device: Device, notification: Notification) -> DeliveryResult:
-        """Send a notification to one device. Never raises for a failure of the service."""
+        """Send a notification to one device. Service failures are returned, never raised."""
         ...

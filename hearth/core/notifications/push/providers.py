@@ -1,4 +1,4 @@
-"""Recognizes the push services of browsers by the address of a subscription."""
+"""Identifies a browser's push provider from its subscription URL."""
 
 from urllib.parse import urlsplit
 
@@ -12,7 +12,7 @@ PROVIDER_DOMAINS = {
 
 
 def get_push_host(address: str) -> str:
-    """Return the host of a push service, or an empty text for a Firebase token."""
+    """Return the host of a push service, or an empty string for a Firebase token."""
     return urlsplit(address).hostname or "" if "://" in address else ""
 
 

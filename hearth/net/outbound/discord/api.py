@@ -1,4 +1,4 @@
-"""Requests to Discord's API with a bot token: rate limits, retries, and the bounds of replies."""
+"""A bot client for Discord's API, with rate limiting, retries and response size limits."""
 
 import asyncio
 import re
@@ -20,19 +20,19 @@ from hearth.net.outbound.discord.rate_limits import DiscordRateLimiter, parse_no
 from hearth.net.outbound.policy import BlockedHostError, OutboundPolicy
 
 USER_AGENT = f"DiscordBot (Hearth, {__version__})"
-"""Discord demands this form."""
+"""Discord requires this format."""
 
 MAX_RESPONSE_BYTES = 16 << 20
-"""Maximum length of a reply. A page of 100 very large messages has about 3 MB."""
+"""Maximum length of a response. A page of 100 very large messages has about 3 MB."""
 
 MAX_RATE_LIMIT_RETRIES = 20
-"""Maximum replies with status 429 to one request."""
+"""Maximum number of 429 responses per request."""
 
 MAX_CONCURRENCY = 8
-"""Maximum requests that `run_concurrently` has under way."""
+"""Maximum number of in-flight requests in `run_concurrently`."""
 
 JsonObject = dict[str, Any]
-"""An object of a reply. Nothing about its fields is certain."""
+"""An unvalidated JSON object from a response."""
 
 T = TypeVar("T")
 
@@ -40,7 +40,7 @@ _TOKEN = re.compile(r"[A-Za-z0-9._-]+")
 
 
 class DiscordRetryPolicy(Struct, frozen=True):
-    """How long a request may take, with the pauses between its tries and for rate limits."""
+    """The request timeout, retry delays and maximum rate limit wait."""
 
     timeout_s: float
     delays_s: tuple[float, ...]
@@ -48,10 +48,10 @@ class DiscordRetryPolicy(Struct, frozen=True):
 
 
 INTERACTIVE_RETRIES = DiscordRetryPolicy(6.0, (0.1, 0.5), 8.0)
-"""For requests that a person waits for."""
+"""For requests that a user waits for."""
 
 BACKGROUND_RETRIES = DiscordRetryPolicy(60.0, (0.05, 0.3, 1.0, 3.0, 10.0, 30.0, 60.0), 900.0)
-"""For imports, which outlast an outage of some minutes."""
+"""For imports, which should survive an outage of a few minutes."""
 
 
 class DiscordHost(Struct, frozen=True, kw_only=True):
@@ -62,12 +62,12 @@ class DiscordHost(Struct, frozen=True, kw_only=True):
     policy: OutboundPolicy
 
     def create_session(self) -> ClientSession:
-        """Return an HTTP client. It knows no token: each request to the API adds its own."""
+        """Create an HTTP session without credentials. Each API request adds its own token."""
         return self.policy.create_session(headers={"User-Agent": USER_AGENT})
 
 
 class DiscordRejectedError(Exception):
-    """One item was refused for good, with a status such as 403 and Discord's error code."""
+    """Discord permanently rejected one item, with a status such as 403 and an error code."""
 
     def __init__(self, status: int, code: int = 0) -> None:
         super().__init__(status, code)
@@ -75,16 +75,13 @@ class DiscordRejectedError(Exception):
 
 
 class IncompleteResponseError(Exception):
-    """A try has brought no whole reply."""
+    """An attempt did not get a complete response."""
 
 
 def clean_token(token: str) -> str:
-    """Return a bot token without what was copied with it.
-
-    Raises `ImportSourceError` for other text.
-    """
+    """Strip copy-paste artifacts from a bot token. Raises `ImportSourceError` if it is invalid."""
     token = token.strip().removeprefix("Bot ")
-    # A browser keeps a person's token in quotes.
+    # Browsers store user tokens in quotes.
     if token.startswith(("mfa.", "Bearer ", '"')):
         raise ImportSourceError("token_of_person")
     if not _TOKEN.fullmatch(token):
@@ -93,9 +90,9 @@ def clean_token(token: str) -> str:
 
 
 class DiscordApi:
-    """The API as one bot sees it.
+    """A Discord API client for one bot.
 
-    All methods raise `ImportSourceError` and `DiscordRejectedError`.
+    Any method can raise `ImportSourceError` or `DiscordRejectedError`.
     """
 
     def __init__(self, site: DiscordHost, token: str, rate_limiter: DiscordRateLimiter) -> None:
@@ -103,14 +100,14 @@ class DiscordApi:
         self.rate_limiter = rate_limiter
         self.retry_policy = INTERACTIVE_RETRIES
         self.latency_s = 0.0
-        """The running average of the time that a reply takes."""
+        """Moving average of the response time."""
         self._authorization = {"Authorization": f"Bot {token}"}
         self._session: ClientSession | None = None
         self._revoked = False
 
     @property
     def session(self) -> ClientSession:
-        """The HTTP client, which opens at its first use."""
+        """The HTTP session, opened on first use."""
         if self._session is None:
             self._session = self.site.create_session()
         return self._session
@@ -135,7 +132,7 @@ class DiscordApi:
         return as_objects(await self._request("GET", route, parts, query, None))
 
     async def post(self, route: str, *parts: int, body: JsonObject) -> JsonObject:
-        """Send `body`, which must be harmless if it arrives twice, and return the reply."""
+        """POST `body` and return the response. The request must be idempotent."""
         return as_object(await self._request("POST", route, parts, {}, body))
 
     async def _request(
@@ -201,7 +198,7 @@ class DiscordApi:
     def _apply_retry_after(
         self, route: str, major_id: int, headers: Mapping[str, str], value: Any
     ) -> None:
-        # Without JSON, the refusal comes from the network in front of the API, and counts for all.
+        # A non-JSON response comes from a proxy in front of the API, so the limit is global.
         body = cast("JsonObject", value) if isinstance(value, dict) else {"global": True}
         retry_after_s = parse_retry_after(headers.get("Retry-After"), time())
         seconds = parse_non_negative(body.get("retry_after")) or retry_after_s or 1.0
@@ -210,13 +207,13 @@ class DiscordApi:
 
 
 NO_JSON = object()
-"""Stands for the content of a reply that is torn, or a page for people."""
+"""Sentinel for a truncated or non-JSON response body."""
 
 
 async def request_json(
     session: ClientSession, method: str, url: URL, retry_policy: DiscordRetryPolicy, **options: Any
 ) -> tuple[ClientResponse, Any]:
-    """Send one request, follow no redirect, and return the reply with its JSON or `NO_JSON`."""
+    """Send one request without redirects. Return the response and its JSON, or `NO_JSON`."""
     content = bytearray()
     try:
         async with session.request(
@@ -233,7 +230,7 @@ async def request_json(
     except BlockedHostError:
         raise ImportSourceError("address_refused", url.host or "") from None
     except (ClientError, TimeoutError, OSError):
-        # The cause is left out, because it holds the request with its token.
+        # Drop the cause, because it holds the request and its token.
         raise IncompleteResponseError from None
     try:
         return response, msgspec.json.decode(content)
@@ -242,7 +239,7 @@ async def request_json(
 
 
 async def backoff_or_raise(delays: Iterator[float], failure: Exception) -> None:
-    """Wait before the next try, or raise `failure` if there is none."""
+    """Sleep before the next retry, or raise `failure` if none are left."""
     seconds = next(delays, None)
     if seconds is None:
         raise failure from None
@@ -257,14 +254,14 @@ def as_object(value: Any) -> JsonObject:
 
 
 def as_objects(value: Any) -> list[JsonObject]:
-    """Return `value` if it is a list of objects, for which null stands too."""
+    """Return `value` if it is a list of objects. Null counts as an empty list."""
     if not isinstance(value, list | None):
         raise ImportSourceError("source_strange")
     return [as_object(each) for each in cast("list[Any]", value or [])]
 
 
 async def run_concurrently(items: Iterable[T], work: Callable[[T], Awaitable[None]]) -> None:
-    """Run `work` for several items at once. The first failure ends all, and is raised."""
+    """Run `work` on items concurrently. The first failure cancels the rest and is raised."""
     pending = iter(items)
 
     async def run() -> None:

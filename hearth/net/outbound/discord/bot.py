@@ -1,4 +1,4 @@
-"""The owner's bot: who it is, which intents it has, and which channels it can read."""
+"""The import bot's identity, intents and channel permissions."""
 
 from msgspec import Struct
 
@@ -13,7 +13,7 @@ from hearth.net.outbound.discord.parsing import get_id, get_int
 READ_PERMISSIONS = P.VIEW_CHANNEL | P.READ_MESSAGE_HISTORY
 
 IMPORT_PERMISSIONS = READ_PERMISSIONS | P.CONNECT | P.MANAGE_THREADS | P.BAN_MEMBERS
-"""The permissions for a whole import: also the chat of voice channels, private threads and bans."""
+"""Permissions for a complete import, including voice channel chat, private threads and bans."""
 
 REQUIRED_INTENTS = {
     "MESSAGE_CONTENT": "content_intent_missing",
@@ -31,15 +31,13 @@ class ImportBot(Struct, frozen=True, kw_only=True):
     missing_intents: list[str]
 
     def require_intents(self) -> None:
-        """Raise `ImportSourceError` if messages would arrive without text, or members not at
-        all.
-        """
+        """Raise `ImportSourceError` if the bot cannot read message content or list members."""
         for name in self.missing_intents:
             raise ImportSourceError(REQUIRED_INTENTS[name], self.name)
 
 
 async def fetch_bot(api: DiscordApi) -> ImportBot:
-    """Return the bot of the API's token. Raises `ImportSourceError`, also for a person's token."""
+    """Fetch the token's bot. Raises `ImportSourceError`, including for user tokens."""
     try:
         user = await api.get_object("/users/@me")
         if user.get("bot") is not True:
@@ -79,9 +77,10 @@ def compute_source_permissions(
 
 
 def can_read(channel: ForeignChannel, bits: int) -> bool:
-    """Return whether these permissions give a channel's history.
+    """Return whether these permissions allow reading a channel's history.
 
-    Without READ_MESSAGE_HISTORY, Discord sends empty pages and no error. So Hearth must know.
+    We must check this ourselves: without READ_MESSAGE_HISTORY, Discord returns empty pages instead
+    of an error.
     """
     voice = channel.type in (ChannelType.GUILD_VOICE, ChannelType.GUILD_STAGE_VOICE)
     needed = READ_PERMISSIONS | P.CONNECT if voice else READ_PERMISSIONS

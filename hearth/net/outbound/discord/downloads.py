@@ -1,4 +1,4 @@
-"""Downloads the files that Discord's replies name. These requests never carry the token."""
+"""Downloads files from Discord's CDN. These requests never carry the token."""
 
 import asyncio
 import re
@@ -25,13 +25,13 @@ TIMEOUT = ClientTimeout(total=3600.0, connect=30.0, sock_read=60.0)
 CHUNK_BYTES = 1 << 18
 
 MAX_RETRIES = 4
-"""Further tries for one file, before the host is asked for a file that always exists."""
+"""Retries per file before probing the host with a file that always exists."""
 
 _ORIGIN = re.compile(r"([0-9]{1,20})/([0-9]{1,20})")
 
 
 class _RetryAfterError(IncompleteResponseError):
-    """The file host asks for a pause."""
+    """The file host asked us to retry later."""
 
     def __init__(self, seconds: float) -> None:
         super().__init__(seconds)
@@ -39,9 +39,10 @@ class _RetryAfterError(IncompleteResponseError):
 
 
 async def download(api: DiscordApi, url: str, max_bytes: int) -> AsyncGenerator[bytes]:
-    """Yield the content of a file once, however often the connection breaks.
+    """Stream a file, resuming after connection failures.
 
-    Raises `FileUnavailableError` if this file cannot be had, and `ImportSourceError` if none can.
+    Raises `FileUnavailableError` if this file is unavailable, and `ImportSourceError` if all files
+    are.
     """
     file_url, _, origin = url.partition("#")
     # The proxy passes on the errors of other sites, many of which are gone for good.
@@ -64,7 +65,7 @@ async def download(api: DiscordApi, url: str, max_bytes: int) -> AsyncGenerator[
             elif classify_status(denied.status) is FailureKind.ITEM:
                 raise FileUnavailableError("download_gone") from None
             elif (seconds := next(delays, None)) is not None:
-                await asyncio.sleep(seconds)  # A firewall's block can end.
+                await asyncio.sleep(seconds)  # Firewall blocks can be temporary.
             else:
                 await _wait_out_outage(api, outage_delays)
         except IncompleteResponseError as failure:
@@ -81,7 +82,7 @@ async def download(api: DiscordApi, url: str, max_bytes: int) -> AsyncGenerator[
 async def _fetch(
     api: DiscordApi, file_url: str, max_bytes: int, skip: int
 ) -> AsyncGenerator[bytes]:
-    """Yield the content at an address, but for the first `skip` bytes."""
+    """Stream a URL, skipping the first `skip` bytes."""
     try:
         async with api.session.get(
             URL(file_url), timeout=TIMEOUT, max_redirects=4, headers={"Accept-Encoding": "identity"}
@@ -107,7 +108,7 @@ async def _fetch(
 
 
 async def _refresh_url(api: DiscordApi, file_url: str, origin: str) -> str | None:
-    """Return a newly signed address of an attachment, if its message still has it."""
+    """Return a newly signed URL of an attachment, if its message still has it."""
     if ids := _ORIGIN.fullmatch(origin):
         try:
             message = await api.get_object("/channels/{}/messages/{}", *ids.groups())
@@ -120,9 +121,9 @@ async def _refresh_url(api: DiscordApi, file_url: str, origin: str) -> str | Non
 
 
 async def _wait_out_outage(api: DiscordApi, delays: Iterator[float]) -> None:
-    """Wait while the file host is down or blocks this server, and stop the import in the end.
+    """Back off while the file host is down or blocking us, and eventually stop the import.
 
-    If the host works, the failure belongs to the one file.
+    If the host is up, only this file has failed.
     """
     if await _is_host_up(api):
         raise FileUnavailableError("download_failed") from None

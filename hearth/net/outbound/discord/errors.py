@@ -1,7 +1,7 @@
-"""Classifies the error replies of Discord's API.
+"""Classifies Discord API errors (Discord reference, "Opcodes and Status Codes").
 
-Source: Discord reference, "Opcodes and Status Codes". The code in the JSON decides, because one
-status has many causes: 403 stands for a missing permission and for a block by Cloudflare alike.
+The JSON error code decides, because one status has many causes: 403 can mean a missing permission
+or a Cloudflare block.
 """
 
 from typing import Any, cast
@@ -12,7 +12,7 @@ UNKNOWN_CHANNEL, UNKNOWN_GUILD, MISSING_ACCESS, MISSING_PERMISSIONS = 10003, 100
 INVALID_FORM = 50035
 
 NO_ACCESS_CODES = frozenset({UNKNOWN_CHANNEL, UNKNOWN_GUILD, MISSING_ACCESS, MISSING_PERMISSIONS})
-"""Codes that concern the whole channel, whichever part of it was requested."""
+"""Codes that affect the whole channel, whichever part of it was requested."""
 
 TEMPORARY_CODES = {
     20016: "rate_limited",  # slowmode
@@ -27,7 +27,7 @@ TEMPORARY_CODES = {
     130000: "source_unreachable",  # overloaded
     40333: "source_blocked",  # Cloudflare
 }
-"""Codes that are retried, each with the reason for the stop after the last retry."""
+"""Retryable codes, with the stop reason to report once retries are exhausted."""
 
 PERMANENT_CODES = {
     40001: "token_refused",
@@ -40,19 +40,19 @@ PERMANENT_CODES = {
     60003: "two_factor_required",
     50041: "source_strange",  # the version of the API is retired
 }
-"""Codes that no retry helps with, each with the reason for the stop."""
+"""Non-retryable codes, with their stop reasons."""
 
 
 def get_error_code(body: Any) -> int:
-    """Return the error code in the body of a reply, or 0."""
+    """Return the error code in the body of a response, or 0."""
     code = cast("dict[str, object]", body).get("code") if isinstance(body, dict) else 0
     return code if type(code) is int else 0
 
 
 def classify_discord_error(method: str, status: int, code: int) -> tuple[FailureKind, str]:
-    """Return what an error means, and the reason with which it can stop an import.
+    """Return an error's category, and the reason to report if it stops an import.
 
-    A read skips an item only if Discord blames that item. An unknown refusal must leave no gap.
+    A read skips an item only if Discord blames that item. Unknown errors must not leave gaps.
     """
     if status == 401 or code in PERMANENT_CODES:
         return FailureKind.OPERATOR, PERMANENT_CODES.get(code, "token_refused")

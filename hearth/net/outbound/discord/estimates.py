@@ -21,17 +21,17 @@ REACTIONS_ROUTE = "/channels/{}/messages/{}/reactions/{}"
 VOTERS_ROUTE = "/channels/{}/polls/{}/answers/{}"
 
 PAGE_SIZE = 100
-"""Messages, threads or users in one reply, which is Discord's maximum."""
+"""Messages, threads or users in one response, which is Discord's maximum."""
 
 SAMPLE_PAGES = 6
-"""Pages that are read from the history of a long channel, at equal distances in time."""
+"""Pages sampled from a long channel, evenly spaced in time."""
 
 FILE_BYTES_PER_S = 10e6
 """The assumed bandwidth."""
 
 
 class MessageSample(Struct):
-    """The sums over some messages."""
+    """Totals over a sample of messages."""
 
     messages: int = 0
     text_bytes: int = 0
@@ -39,7 +39,7 @@ class MessageSample(Struct):
     file_bytes: int = 0
     reactions: int = 0
     answers: int = 0
-    """Each reaction and each answer of a poll costs a request for the people behind it."""
+    """Each reaction and poll answer costs one request to list its users."""
 
     def add(self, message: JsonObject) -> None:
         """Count a message."""
@@ -64,10 +64,10 @@ class ImportEstimator:
         self._estimated: list[int] = []
         self._threads: set[int] = set()
         self._probes: dict[str, tuple[int | str, ...]] = {}
-        """A valid request for each further route, whose reply tells that route's rate limit."""
+        """A sample request for each additional route, used to discover its rate limit."""
 
     def add_threads(self, threads: list[JsonObject]) -> None:
-        """Count threads. Each knows the number of its messages, but for the first one."""
+        """Count threads. Their `message_count` excludes the first message."""
         for thread in threads:
             self._threads.add(get_id(thread))
             self._counts[get_id(thread)] = get_int(thread, "message_count") + 1
@@ -92,7 +92,7 @@ class ImportEstimator:
         self._counts[channel_id] = len(seen)
         if not earliest or earliest[-1] >= latest[0]:
             return
-        # IDs are times. A page tells how densely the messages lie in its part of the gap.
+        # IDs are timestamps, so each page gives the message density for its part of the gap.
         first, step = earliest[-1], (latest[0] - earliest[-1]) // SAMPLE_PAGES + 1
         for start in range(first, latest[0], step):
             end = min(start + step, latest[0] - 1)
@@ -153,13 +153,13 @@ class ImportEstimator:
             self._probes[VOTERS_ROUTE] = channel_id, get_id(message), get_int(answer, "answer_id")
 
     async def _calibrate_with_search(self) -> None:
-        """Scale the guesses so that all counts add up to the total that the search knows."""
+        """Scale the estimates so that all counts add up to the search API's total."""
         route = "/guilds/{}/messages/search"
         found = await self._api.get_object(route, self._guild_id, limit=1, include_nsfw="true")
         guessed = sum(self._counts[each] for each in self._estimated)
         left = get_int(found, "total_results") - (sum(self._counts.values()) - guessed)
         seen = sum(self._samples[each].messages for each in self._estimated)
-        # A total that is far too small comes from an index that is not complete, or stops counting.
+        # A much smaller total means that the search index is incomplete or caps its count.
         if left >= max(seen, guessed / 4) and not found.get("doing_deep_historical_index"):
             for each in self._estimated:
                 self._counts[each] *= left / guessed

@@ -1,7 +1,7 @@
-"""Turns the objects of Discord's replies into the model of imports.
+"""Parses Discord API responses into the import model.
 
-The model has Discord's names, so only the addresses of images and files are added. Each function
-raises `ImportSourceError` if its object has another form.
+The model uses Discord's field names, so only image and file URLs are added. Unexpected shapes raise
+`ImportSourceError`.
 """
 
 import re
@@ -26,10 +26,10 @@ from hearth.core.text.markdown_writer import escape
 from hearth.net.outbound.discord.api import JsonObject, T, as_object, as_objects
 
 DISCORD_CDN_URL, DISCORD_MEDIA_URL = "https://cdn.discordapp.com", "https://media.discordapp.net"
-"""The second host has the same attachments, and alone has stickers in the GIF format."""
+"""Both hosts serve attachments, but only the second serves GIF stickers."""
 
 PROXIED_URL = re.compile(r"https://(?:images-ext-[0-9]+|media)\.discordapp\.net/external/")
-"""The start of the URLs under which Discord serves its copies of other sites' images."""
+"""The URL prefix of Discord's proxy for external images."""
 
 UNSUPPORTED_FIELDS = "activity", "shared_client_theme"
 """Visible fields of a message that Hearth has no counterpart for."""
@@ -58,12 +58,12 @@ def get_int(raw: JsonObject, key: str) -> int:
 
 
 def _merge_fields(raw: Any, **fields: Any) -> JsonObject:
-    """Return an object with more fields and without its nulls, so that defaults count."""
+    """Add fields to an object and drop its nulls, so that defaults apply."""
     return {key: value for key, value in (as_object(raw) | fields).items() if value is not None}
 
 
 def iter_urls(value: Any) -> Iterator[tuple[JsonObject, str]]:
-    """Yield each object in `value` that has an address, with the key of the address."""
+    """Yield each object in `value` that has a URL, with the key of the URL."""
     stack = [value]
     while stack:
         item = stack.pop()
@@ -76,7 +76,7 @@ def iter_urls(value: Any) -> Iterator[tuple[JsonObject, str]]:
 
 
 class DiscordParser:
-    """Reads the replies of the site whose images are at `files_url`."""
+    """Parses responses from the server whose CDN is at `files_url`."""
 
     def __init__(self, files_url: str) -> None:
         self._files = files_url
@@ -122,9 +122,10 @@ class DiscordParser:
         return parse_as(ForeignBan, _merge_fields(raw, user=self._user_fields(raw.get("user"))))
 
     def parse_message(self, raw: JsonObject, channel_id: int) -> ForeignMessage:
-        """Return a message, without the people behind its reactions and votes.
+        """Parse a message, without its reactors and voters.
 
-        The address of each file ends with `#CHANNEL/MESSAGE`, where a fresh one can be found.
+        Each file URL gets a `#CHANNEL/MESSAGE` fragment, so that it can be refreshed when it
+        expires.
         """
         origin = f"#{channel_id}/{get_id(raw)}"
         reactions = [
@@ -167,7 +168,7 @@ class DiscordParser:
         }
 
     def _content_fields(self, raw: JsonObject, origin: str) -> JsonObject:
-        """Return a message, or the copy in a forward, with the addresses of all that it shows."""
+        """Return the fields of a message or forwarded snapshot, with all media URLs added."""
         for holder, key in list(iter_urls([raw.get("embeds"), raw.get("components")])):
             file_key = key.replace("url", "file_url")
             holder.pop(file_key, None)
@@ -182,7 +183,7 @@ class DiscordParser:
                     holder.setdefault("file_url", proxy_url)
         content = raw.get("content")
         for channel in as_objects(raw.get("mention_channels")):
-            # A published message mentions channels of the community that it came from.
+            # A published message mentions channels of the guild that it came from.
             name = escape(f"#{channel.get('name')}")
             content = parse_as(str, content).replace(f"<#{get_id(channel)}>", name)
         stickers = as_objects(raw.get("sticker_items") or raw.get("stickers"))
@@ -224,5 +225,5 @@ class DiscordParser:
 
 
 def format_emoji_param(emoji: ForeignEmoji) -> str:
-    """Return an emoji as the routes of reactions name it. A deleted one has no name."""
+    """Format an emoji for reaction routes. Deleted emojis have no name."""
     return emoji.name or "" if emoji.id is None else f"{emoji.name or '_'}:{emoji.id}"

@@ -1,7 +1,7 @@
-"""Keeps the rate limits of one bot token.
+"""Client-side rate limiting for one bot token (Discord reference, "Rate Limits").
 
-Source: Discord reference, "Rate Limits". A limit belongs to a bucket and to the channel or guild in
-the path. Each has one request under way at most, so the headers of the last reply are always true.
+Limits are keyed by bucket and by the channel or guild in the path. Each allows one request in
+flight, so the last response's headers are always accurate.
 """
 
 import asyncio
@@ -14,10 +14,10 @@ from time import monotonic
 from hearth.core.imports.ports import ImportSourceError
 
 MAX_INVALID_REQUESTS, INVALID_WINDOW_S = 1000, 600.0
-"""Maximum replies with status 401, 403 or 429 in a window. Discord blocks addresses at 10,000."""
+"""Budget for 401, 403 and 429 responses per window. Discord bans IP addresses at 10,000."""
 
 MAX_BUCKETS = 1000
-"""Number of buckets from which those without a running limit are forgotten."""
+"""Bucket count at which idle buckets are evicted."""
 
 
 class RouteBucket:
@@ -30,13 +30,13 @@ class RouteBucket:
 
 
 class DiscordRateLimiter:
-    """Decides when the next request may leave."""
+    """Decides when the next request may be sent."""
 
     def __init__(self, per_second: int) -> None:
         self._per_second = per_second
         self._in_flight = 0
         self._completed_at: deque[float] = deque()
-        """The ends of the last second's requests. Nobody knows when they reached the server."""
+        """Completion times within the last second. Arrival times at the server are unknown."""
         self._invalid: deque[float] = deque(maxlen=MAX_INVALID_REQUESTS)
         self._blocked_until = 0.0
         self._bucket_names: dict[str, str] = {}
@@ -45,19 +45,19 @@ class DiscordRateLimiter:
         self._intervals_s: dict[str, float] = {}
 
     def interval_s(self, route: str) -> float:
-        """Return the time that each of many requests on a route must wait, as far as is known."""
+        """Return the known sustained interval between requests on a route."""
         return max(self._intervals_s.get(route, 0.0), 1 / self._per_second)
 
     @asynccontextmanager
     async def acquire(self, route: str, major_id: int, max_wait_s: float) -> AsyncGenerator[None]:
-        """Wait until a request may leave. Call `update` with its reply before the block ends."""
+        """Wait until a request may be sent. Call `update` with its response inside the block."""
         while True:
             bucket = self._get_bucket(route, major_id)
             bucket.waiters += 1
             try:
                 async with bucket.lock:
                     if bucket is not self._get_bucket(route, major_id):
-                        continue  # A reply has named the route's bucket in the meantime.
+                        continue  # A response has named the route's bucket in the meantime.
                     await self._wait(bucket, max_wait_s)
                     self._in_flight += 1
                     try:
@@ -70,7 +70,7 @@ class DiscordRateLimiter:
                 bucket.waiters -= 1
 
     def update(self, route: str, major_id: int, status: int, headers: Mapping[str, str]) -> None:
-        """Take note of the headers of a reply."""
+        """Update the limits from a response's headers."""
         now = monotonic()
         if name := headers.get("X-RateLimit-Bucket"):
             self._bucket_names[route] = name
@@ -87,7 +87,7 @@ class DiscordRateLimiter:
             self._intervals_s[route] = reset_s / limit
 
     def block(self, route: str, major_id: int, seconds: float, *, is_global: bool) -> None:
-        """Send nothing for some time: in the bucket of a route, or `is_global`."""
+        """Block requests for `seconds`, either in the route's bucket or globally."""
         until = monotonic() + seconds
         if is_global:
             self._blocked_until = max(self._blocked_until, until)
@@ -126,7 +126,7 @@ class DiscordRateLimiter:
 
 
 def parse_non_negative(value: object) -> float | None:
-    """Return a header or field as a number, unless it is none, negative or infinite."""
+    """Parse a header or field as a finite, non-negative number, or return None."""
     try:
         found = float(str(value))
     except ValueError:

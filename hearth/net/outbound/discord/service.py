@@ -1,4 +1,4 @@
-"""Everything that Hearth asks of Discord: sources, the bot's messages, and logins."""
+"""The Discord integration: import sources, bot messages and OAuth2 logins."""
 
 import hashlib
 import secrets
@@ -31,13 +31,12 @@ from hearth.net.outbound.discord.source import DiscordSource
 from hearth.net.outbound.policy import OutboundPolicy
 
 MAX_RATE_LIMITERS = 32
-"""Maximum tokens whose rate limits are remembered."""
 
 _DISCORD_URL = "https://discord.com"
 
 
 class DiscordService:
-    """Implements the port `DiscordClient`. `hosts` are internal hosts that the operator allows."""
+    """Implements `DiscordClient`. `hosts` are internal hosts that the operator allows."""
 
     def __init__(
         self,
@@ -49,7 +48,7 @@ class DiscordService:
         proxy: str | None = None,
         retry_policy: DiscordRetryPolicy = BACKGROUND_RETRIES,
     ) -> None:
-        # Addresses that the operator has put into the settings may be internal ones.
+        # URLs that the operator has put into the settings may be internal ones.
         chosen = [URL(each) for each in {url, files_url} - {_DISCORD_URL, DISCORD_CDN_URL}]
         own = [f"{each.host_subcomponent}:{each.port}" for each in chosen]
         self._policy = OutboundPolicy(hosts, proxy=proxy)
@@ -61,11 +60,9 @@ class DiscordService:
         self._rate_limiters: dict[bytes, DiscordRateLimiter] = {}
 
     def open_source(self, token: str, guild_id: int, address: str | None = None) -> DiscordSource:
-        """See the port."""
         return DiscordSource(self._create_api(token, address), guild_id, self._retry_policy)
 
     async def describe_bot(self, token: str, address: str | None = None) -> BotReport:
-        """See the port."""
         async with self._create_api(token, address) as api:
             bot = await fetch_bot(api)
             try:
@@ -79,7 +76,7 @@ class DiscordService:
         return BotReport(
             id=str(bot.id),
             name=bot.name,
-            # The bot also posts the invitation to the new community.
+            # The bot also posts the invitation to the new guild.
             invite_url=str(invite % {"permissions": IMPORT_PERMISSIONS | P.SEND_MESSAGES}),
             administrator_invite_url=str(invite % {"permissions": P.ADMINISTRATOR}),
             missing_intents=bot.missing_intents,
@@ -89,7 +86,6 @@ class DiscordService:
     async def send_dm(
         self, token: str, user_id: int, text: str, address: str | None = None
     ) -> None:
-        """See the port."""
         async with self._create_api(token, address) as api:
             try:
                 channel = await api.post("/users/@me/channels", body={"recipient_id": str(user_id)})
@@ -100,7 +96,6 @@ class DiscordService:
     async def post_message(
         self, token: str, channel_id: int, text: str, address: str | None = None
     ) -> int:
-        """See the port."""
         async with self._create_api(token, address) as api:
             try:
                 return await _send_message(api, channel_id, text)
@@ -108,7 +103,6 @@ class DiscordService:
                 raise ImportSourceError("post_refused") from None
 
     def login_url(self, client_id: str, redirect_uri: str, state: str) -> str:
-        """See the port."""
         query = {
             "response_type": "code",
             "client_id": client_id,
@@ -121,7 +115,7 @@ class DiscordService:
     async def identify(
         self, client_id: str, client_secret: str, redirect_uri: str, code: str
     ) -> ForeignUser:
-        """See the port. A code works once, so nothing is tried again. The access is not kept."""
+        """Exchange a code without retrying, since it is single-use. The token is discarded."""
         api = URL(f"{self._site.url}/api/v10")
         form = {
             "grant_type": "authorization_code",
@@ -159,11 +153,11 @@ class DiscordService:
         return DiscordApi(site, token, rate_limiter)
 
     def _parse_hearth_host(self, address: str) -> DiscordHost:
-        """Return the site at an address that an operator has typed."""
+        """Parse a Hearth server URL entered by an operator."""
         address = address.strip()
         try:
             url = URL(address if "://" in address else f"https://{address}").origin()
-            # The token crosses no public network unencrypted.
+            # Never send the token unencrypted over a public network.
             valid = url.scheme == "https" or self._policy.is_allowlisted(url)
         except ValueError:
             raise ImportSourceError("address_refused") from None
@@ -185,7 +179,7 @@ def _parse_bot_guild(guild: JsonObject) -> BotGuild:
 
 
 async def _send_message(api: DiscordApi, channel_id: int, text: str) -> int:
-    """Post a message. Its nonce keeps a second try from posting it again."""
+    """Post a message. The nonce makes retries idempotent."""
     body = {
         "content": text,
         "allowed_mentions": {"parse": ()},
@@ -196,7 +190,7 @@ async def _send_message(api: DiscordApi, channel_id: int, text: str) -> int:
 
 
 def _check_login_response(status: int, body: object) -> None:
-    """Raise the reason why a step of a login has failed, if it has."""
+    """Raise the matching error if a login request failed."""
     if status == 429:
         raise ImportSourceError("rate_limited")
     if classify_discord_error("POST", status, get_error_code(body))[0] is FailureKind.TEMPORARY:

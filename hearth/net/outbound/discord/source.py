@@ -1,4 +1,4 @@
-"""A community at Discord, or at another running Hearth, as the source of an import."""
+"""The import source for a live guild on Discord or another Hearth server."""
 
 from collections import Counter
 from collections.abc import AsyncIterator, Awaitable, Callable
@@ -48,7 +48,7 @@ from hearth.net.outbound.discord.parsing import (
 )
 
 MEMBER_PAGE_SIZE = 1000
-"""Members or bans in one reply, which is Discord's maximum."""
+"""Members or bans in one response, which is Discord's maximum."""
 
 PIN_PAGE_SIZE = 50
 
@@ -59,7 +59,7 @@ _CONTENT_FIELDS = "content", "attachments", "embeds", "components", "sticker_ite
 
 
 class DiscordSource:
-    """Implements the port `Source`. Several channels can be read at the same time."""
+    """Implements `ImportSource`. Channels can be read concurrently."""
 
     def __init__(
         self, api: DiscordApi, guild_id: int, retry_policy: DiscordRetryPolicy = BACKGROUND_RETRIES
@@ -77,7 +77,7 @@ class DiscordSource:
         self._newest: dict[int, int] = {}
         """The last message of each channel and thread when it was listed, until it is read."""
         self._thread_members: dict[int, tuple[tuple[int, int], list[int]]] = {}
-        """The members of threads, with the counts for which they hold."""
+        """Cached thread members, with the counts that validate each entry."""
         self._listed_ms: dict[tuple[int, str], int] = {}
         """The latest archive time in each list of archived threads that was read to its end."""
         self._unread: dict[int, tuple[int, int]] = {}
@@ -86,7 +86,7 @@ class DiscordSource:
         self._reported: set[tuple[str, str]] = set()
 
     async def survey(self) -> SourceSurvey:
-        """See the port. Long channels are estimated from samples."""
+        """Survey the guild. Long channels are estimated from samples."""
         guild = await self.get_guild()
         estimator = ImportEstimator(self._api, guild.id)
         estimator.add_threads(await self._active_threads())
@@ -110,10 +110,10 @@ class DiscordSource:
         return survey
 
     async def get_guild(self) -> ForeignGuild:
-        """See the port. The bot's intents and permissions are checked each time."""
+        """Fetch the guild, rechecking the bot's intents and permissions."""
         api = self._api
         bot = await fetch_bot(api)
-        api.retry_policy = self._retry_policy  # Until here, a mistyped address fails at once.
+        api.retry_policy = self._retry_policy  # Up to here, a mistyped URL fails fast.
         bot.require_intents()
         try:
             data = await api.get_object("/guilds/{}", self._guild_id, with_counts="true")
@@ -141,7 +141,6 @@ class DiscordSource:
         return guild
 
     async def iter_threads(self) -> AsyncIterator[list[ForeignChannel]]:
-        """See the port."""
         async for page in self._all_threads():
             await run_concurrently(page, self._fetch_thread_members)
             threads = [self._parser.parse_thread(each) for each in page]
@@ -150,7 +149,6 @@ class DiscordSource:
             yield threads
 
     async def iter_members(self) -> AsyncIterator[list[ForeignMember]]:
-        """See the port."""
         fetch = partial(
             self._api.get_list, "/guilds/{}/members", self._guild_id, limit=MEMBER_PAGE_SIZE
         )
@@ -158,11 +156,10 @@ class DiscordSource:
             async for page in _paginate(fetch, _user_id):
                 yield [self._parser.parse_member(each) for each in page]
         except DiscordRejectedError:
-            await self.get_guild()  # This names the cause.
+            await self.get_guild()  # Raises a more specific error if there is one.
             raise ImportSourceError("members_intent_missing") from None
 
     async def iter_bans(self) -> AsyncIterator[list[ForeignBan]]:
-        """See the port."""
         await self._get_cached_guild()
         if not self._can_read_bans():
             return
@@ -182,7 +179,7 @@ class DiscordSource:
     async def iter_messages(
         self, channel_id: int, after: int
     ) -> AsyncIterator[list[ForeignMessage]]:
-        """See the port. A channel that had no news when it was just listed costs no request."""
+        """Yield message pages. A channel that was just listed as unchanged costs no request."""
         guild = await self._get_cached_guild()
         listed = self._newest.pop(channel_id, None)
         if listed is not None and listed <= after:
@@ -206,27 +203,25 @@ class DiscordSource:
                     break
             self._unread.pop(channel_id, None)
             if page is None and listed is not None:
-                await self.get_guild()  # If the bot has just lost the history, this names the loss.
+                await self.get_guild()  # Records a loss if the bot just lost history access.
         except DiscordRejectedError as denied:
             if denied.code == INVALID_FORM:
                 raise ImportSourceError("source_strange", f"code {denied.code}") from None
-            await self.get_guild()  # A bot that was removed stops the import, and loses nothing.
+            await self.get_guild()  # Stops the import without losses if the bot was removed.
             reason = "channel_gone" if denied.status == 404 else "channel_unreadable"
             self._report_loss_once(reason, self._names.get(channel_id, str(channel_id)))
 
     def read_file(self, url: str, max_bytes: int) -> AsyncIterator[bytes]:
-        """See the port. A link that has expired is renewed."""
+        """Stream a file, refreshing its URL if it has expired."""
         return download(self._api, url, max_bytes)
 
     def take_losses(self) -> list[ImportLoss]:
-        """See the port."""
         losses, self._losses = self._losses, Counter()
         return [
             ImportLoss(reason=key[0], subject=key[1], count=count) for key, count in losses.items()
         ]
 
     async def close(self) -> None:
-        """See the port."""
         await self._api.close()
 
     async def _get_cached_guild(self) -> ForeignGuild:
@@ -241,7 +236,7 @@ class DiscordSource:
             self._newest[get_id(channel)] = newest
 
     def _report_loss_once(self, reason: str, subject: str = "") -> None:
-        """Name a loss that every round of following would find again."""
+        """Record a loss only once, since follow mode would find it again in every round."""
         if (reason, subject) not in self._reported:
             self._reported.add((reason, subject))
             self._losses[reason, subject] += 1
@@ -254,7 +249,7 @@ class DiscordSource:
     # Threads
 
     async def _all_threads(self) -> AsyncIterator[list[JsonObject]]:
-        """Yield each thread once, also if it is archived or opened while the lists are read."""
+        """Yield each thread once, even if it is archived or opened while the lists are read."""
         seen: set[int] = set()
         async for page in self._thread_lists(await self._get_cached_guild()):
             new = {get_id(each): each for each in page if get_id(each) not in seen}
@@ -303,7 +298,7 @@ class DiscordSource:
     async def _archived_threads(
         self, channel_id: int, kind: str
     ) -> AsyncIterator[list[JsonObject]]:
-        """Yield archived threads, the latest first, down to those that earlier rounds have read."""
+        """Yield archived threads, latest first, down to those that earlier rounds have read."""
         latest_ms = read_ms = self._listed_ms.get((channel_id, kind), 0)
         if read_ms:
             read_ms = min([read_ms, *(ms for id, ms in self._unread.values() if id == channel_id)])
@@ -321,7 +316,7 @@ class DiscordSource:
             if not data.get("has_more") or (page and times_ms[-1] < read_ms):
                 self._listed_ms[channel_id, kind] = latest_ms
                 return
-            # `before` leaves its own time out, and further threads can have the time of the last.
+            # `before` is exclusive, and more threads may share the last one's timestamp.
             before = next((t for t in reversed(times) if t != times[-1]), times and times[-1])
             if not before or before == query.get("before"):
                 await backoff_or_raise(
@@ -353,9 +348,9 @@ class DiscordSource:
     # Messages
 
     async def _fetch_page(self, channel_id: int, after: int) -> list[JsonObject] | None:
-        """Return the next messages in ascending order, or None if the channel shows none at all.
+        """Return the next messages in ascending order, or None if the channel appears empty.
 
-        An empty page alone proves no end. The newest message tells whether more must come.
+        An empty page does not prove the end, so the newest message is checked too.
         """
         delays, empty = iter(self._retry_policy.delays_s), 0
         while True:
@@ -391,7 +386,7 @@ class DiscordSource:
                 return times
 
     async def _parse_page(self, channel_id: int, page: list[JsonObject]) -> list[ForeignMessage]:
-        """Return the messages of a page with the people who have reacted and voted."""
+        """Return the messages of a page with the users who have reacted and voted."""
         if any(map(_is_blank, page)):  # The intent can be turned off during an import.
             (await fetch_bot(self._api)).require_intents()
         messages: list[ForeignMessage] = []
@@ -431,7 +426,7 @@ class DiscordSource:
             data = await self._api.get_object(VOTERS_ROUTE, *parts, **query)
             return as_objects(data.get("users"))
 
-        # A poll without results has votes that nobody has counted yet.
+        # A poll without results has votes that no one has counted yet.
         results = as_object(message.poll.get("results") or {})
         counts = {get_id(c): get_int(c, "count") for c in as_objects(results.get("answer_counts"))}
         for answer in as_objects(message.poll.get("answers")):
@@ -445,13 +440,13 @@ class DiscordSource:
     async def _fetch_users(
         self, channel_id: int, fetch: "Fetch", count: int | None
     ) -> list[ForeignUser]:
-        """Return the people behind one emoji or answer. Discord refuses some old emojis."""
+        """Fetch the users for one reaction or poll answer. Discord rejects some old emojis."""
         pages = _paginate(fetch, get_id, count)
         try:
             return [self._parser.parse_user(each) async for page in pages for each in page]
         except DiscordRejectedError as denied:
             if denied.code in NO_ACCESS_CODES:
-                raise  # The page stays unread, so a later run brings it with its reactions.
+                raise  # Leave the page unread, so that a later run imports it with its reactions.
             self._losses["reactors_unreadable", self._names.get(channel_id, "")] += 1
             return []
 
@@ -483,6 +478,6 @@ def _user_id(data: JsonObject) -> int:
 
 
 def _is_blank(message: JsonObject) -> bool:
-    """Return whether a message of a person has nothing to show."""
+    """Return whether a user's message has no visible content."""
     result = any(message.get(key) for key in (*_CONTENT_FIELDS, "message_snapshots"))
     return message.get("type") in (0, 19) and not result

@@ -1,8 +1,8 @@
-"""Requests to push services: a limit per person, and pauses after failures.
+"""The HTTP client for push services, with per-user rate limits and backoff.
 
-A slow service delays its own devices only: each one has its own connections and its own pause.
-A device whose requests fail delays only itself. If the devices of several people fail, the service
-is in doubt: it gets one request at a time, until one succeeds.
+Each service has its own connections and backoff, so a slow one delays only its own devices. A
+failing device delays only itself. If several users' devices fail, the service counts as degraded
+and gets one request at a time until one succeeds.
 """
 
 import asyncio
@@ -32,40 +32,37 @@ from hearth.runtime.settings import RuntimeSettings
 logger = logging.getLogger(__name__)
 
 USER_RATE = Rate(60, per=60)
-"""Maximum requests for the devices of one person."""
+"""Rate limit across one user's devices."""
 
 MAX_CONCURRENCY = 16
 """Maximum simultaneous requests to one service."""
 
 MAX_QUEUED = 2000
-"""Maximum notifications that wait for a connection to one service."""
+"""Maximum number of notifications that wait for a connection to one service."""
 
 TIMEOUT = ClientTimeout(total=10.0, sock_connect=5.0)
-"""Time for a service to answer."""
 
 INITIAL_BACKOFF_S, MAX_BACKOFF_S = 5.0, 900.0
-"""Pause after a failure. It doubles with each further failure."""
+"""Bounds of the exponential backoff after failures."""
 
 DEGRADED_THRESHOLD = 3
-"""People whose devices must fail without a success in between, before their service is in doubt."""
+"""Number of users with consecutive failures at which a service counts as degraded."""
 
 MAX_TRACKED_DEVICES = 1000
-"""Number of failing devices of a service from which those without a pause are forgotten."""
+"""Failing devices per service at which those with an expired backoff are evicted."""
 
 DNS_TTL_S = 300
-"""Time for which the addresses of services are kept."""
 
 MAX_TRACKED_SERVICES = 1000
-"""Number of services from which those without a pause are forgotten."""
+"""Service count at which idle services are evicted."""
 
 MAX_RESPONSE_BYTES = 8192
-"""Maximum length of an answer that is read."""
 
 _WNS_HEADERS = ("X-WNS-Status", "X-WNS-NotificationStatus", "X-WNS-Error-Description")
 
 
 class PushContext(Protocol):
-    """The parts of a runtime that the ways to push services need."""
+    """The parts of the runtime that push transports need."""
 
     @property
     def settings(self) -> RuntimeSettings:
@@ -79,13 +76,16 @@ class PushContext(Protocol):
 
 
 class PushServiceResponse(Struct, gc=False):
-    """The answer of a service: the status, the seconds to wait, and the start of the body."""
+    """A push service's status code, Retry-After delay and truncated body."""
 
     status: int
     wait_s: float
     body: bytes
     detail: str = ""
-    """The reason phrase, and the headers in which Microsoft's WNS explains a reply. Lowercase."""
+    """The reason phrase, and the headers in which Microsoft's WNS explains a response.
+
+    Lowercase.
+    """
 
     @property
     def is_throttled(self) -> bool:
@@ -94,7 +94,7 @@ class PushServiceResponse(Struct, gc=False):
 
 
 class _Backoff:
-    """The pause of a service or a device, and the failures in a row that make it longer."""
+    """Exponential backoff state for a service or device."""
 
     __slots__ = ("failures", "until")
 
@@ -103,7 +103,7 @@ class _Backoff:
         self.until = 0.0
 
     def start(self, now: float, min_delay_s: float) -> float:
-        """Begin a pause after a failure; return its seconds."""
+        """Start a backoff after a failure, and return its length in seconds."""
         pause_s = max(min(INITIAL_BACKOFF_S * 2**self.failures, MAX_BACKOFF_S), min_delay_s)
         self.failures = min(self.failures + 1, 10)
         self.until = now + pause_s
@@ -128,21 +128,21 @@ class _ServiceState:
         self.semaphore = asyncio.Semaphore(MAX_CONCURRENCY)
         self.waiting = 0
         self.backoff = _Backoff()
-        """The pause for everybody, because the service accepts no connection."""
+        """Applies to everyone while the service accepts no connections."""
         self.degraded_backoff = _Backoff()
-        """The pause for people in `failed`, while the service is in doubt."""
+        """Applies to the users in `failed` while the service is degraded."""
         self.is_probing = False
-        """Whether a request to a service in doubt runs."""
+        """Whether a probe request to the degraded service is in flight."""
         self.devices: dict[int, _Backoff] = {}
-        """The pauses of devices whose last request failed."""
+        """Backoff for each device whose last request failed."""
         self.throttled: dict[str, float] = {}
-        """The end of Retry-After, by the address of a device."""
+        """Retry-After deadlines, by device endpoint."""
         self.failed: set[int] = set()
-        """People whose devices failed since the last success."""
+        """Users whose devices failed since the last success."""
 
     @property
     def is_degraded(self) -> bool:
-        """Whether the service may fail for everybody, or only for some people."""
+        """Whether enough users are failing that the whole service may be down."""
         return self.degraded_backoff.failures > 0
 
     def wait_s(self, device: Device | None, now: float) -> float:
@@ -159,7 +159,7 @@ class _ServiceState:
         return until - now
 
     def record_success(self, device: Device | None) -> None:
-        """Note that the service has answered."""
+        """Reset the backoff after the service responded."""
         self.backoff.failures = self.degraded_backoff.failures = 0
         self.degraded_backoff.until = 0.0
         self.failed.clear()
@@ -167,7 +167,7 @@ class _ServiceState:
             self.devices.pop(device.id, None)
 
     def throttle(self, device: Device | None, response: PushServiceResponse, now: float) -> None:
-        """Let later notifications obey a Retry-After too."""
+        """Apply a Retry-After to later notifications too."""
         if device is None or "appthrottled" in response.detail:
             self.backoff.until = max(self.backoff.until, now + response.wait_s)
             return
@@ -178,7 +178,7 @@ class _ServiceState:
     def record_failure(
         self, device: Device, started_at: float, now: float, min_delay_s: float
     ) -> None:
-        """Pause a device whose request failed. After several people, doubt the service."""
+        """Back off a failing device. Mark the service as degraded if several users fail."""
         if len(self.devices) >= MAX_TRACKED_DEVICES:
             self.devices = {k: each for k, each in self.devices.items() if each.until > now}
         backoff = self.devices.setdefault(device.id, _Backoff())
@@ -206,10 +206,10 @@ class PushHttpClient:
         url: str,
         build_request: Callable[[], tuple[Mapping[str, str], bytes]],
     ) -> PushServiceResponse | DeliveryResult:
-        """Send a request, or return why it was not sent or not answered.
+        """Send a request, or return why it was not sent or got no response.
 
-        `build_request` returns headers and body. It is called when a connection is free. The
-        request counts for the owner of the device, if there is one.
+        `build_request` returns the headers and body, and is called once a connection is free. The
+        request counts against the device owner's rate limit.
         """
         try:
             target = URL(url, encoded=True)
@@ -259,7 +259,7 @@ class PushHttpClient:
             except ServerDisconnectedError:
                 if self._closed:
                     return _unreachable(INITIAL_BACKOFF_S)
-                # The service has closed an idle connection in the same moment.
+                # The service closed an idle connection just as we reused it.
                 response = await self._request(target, headers, body)
             if response.status < 500 and response.status not in (408, 421, 425):
                 service.record_success(device)
@@ -278,7 +278,7 @@ class PushHttpClient:
             service.record_failure(device, started_at, now, wait_s)
             logger.info("push failed device=%d problem=%s", device.id, problem)
         if is_down and started_at >= service.backoff.until:
-            # Requests that ran at the same time count as one failure.
+            # Concurrent requests count as one failure.
             pause_s = service.backoff.start(now, wait_s if device is None else 0.0)
             logger.warning("push service failed origin=%s problem=%s pause_s=%d",
                            target.origin(), problem, pause_s)  # fmt: skip
@@ -289,7 +289,7 @@ class PushHttpClient:
     ) -> PushServiceResponse:
         if self._http is None:
             # Each service has its own limit (`MAX_CONCURRENCY`). With a common one, slow services
-            # could take all connections, and slow name servers could delay everybody.
+            # could take all connections, and slow name servers could delay everyone.
             self._http = self._policy.create_session(
                 connections=0, dns_ttl_s=DNS_TTL_S, timeout=TIMEOUT
             )
@@ -315,7 +315,7 @@ class PushHttpClient:
         return service
 
     def _rate_limit(self, user_id: int, now: float) -> float:
-        """Count a request for a person, and return the seconds to wait if it is one too many."""
+        """Count a request against a user's rate limit, and return the seconds to wait."""
         bucket = self._user_buckets.get(user_id)
         if bucket is None:
             if len(self._user_buckets) >= 10 * MAX_TRACKED_SERVICES:

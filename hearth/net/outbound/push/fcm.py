@@ -1,4 +1,4 @@
-"""Firebase Cloud Messaging, HTTP v1, for Android apps that register a token of Google's service."""
+"""Firebase Cloud Messaging (HTTP v1), for Android apps that register an FCM token."""
 
 import asyncio
 import base64
@@ -25,16 +25,16 @@ OAUTH_SCOPE = "https://www.googleapis.com/auth/firebase.messaging"
 GRANT_TYPE = "urn:ietf:params:oauth:grant-type:jwt-bearer"
 
 ASSERTION_TTL_S = 3600
-"""How long a signed request for an access token is valid. Google accepts one hour at most."""
+"""Lifetime of the JWT assertion. Google accepts at most one hour."""
 
 TOKEN_REFRESH_MARGIN_S = 300
-"""How long before its end an access token is replaced."""
+"""How long before expiry an access token is refreshed."""
 
 MAX_DATA_BYTES = 4096
 """Maximum length of all keys and values of one message."""
 
 QUOTA_WAIT_S = 60.0
-"""Google's shortest wait after too many messages."""
+"""Google's minimum wait after a quota error."""
 
 _CHECK_ACCOUNT = (
     "Check fcm_account in section [push] and the clock. The project must have the Firebase Cloud"
@@ -43,7 +43,7 @@ _CHECK_ACCOUNT = (
 
 
 class ServiceAccount(Struct, frozen=True, kw_only=True):
-    """The parts of a service account's file that are needed."""
+    """The required fields of a service account key file."""
 
     project_id: str
     client_email: str
@@ -105,7 +105,7 @@ class FcmTransport:
         """Send a notification to one device."""
         response = await self._post(device, notification)
         if isinstance(response, PushServiceResponse) and response.status == 401:
-            # Google has ended the access token early.
+            # Google revoked the access token early.
             response = await self._post(device, notification)
         return response if isinstance(response, DeliveryResult) else _interpret_response(response)
 
@@ -135,7 +135,7 @@ class FcmTransport:
             "data": build_fcm_data(notification, text=self._text_policy == "always"),
             "android": {
                 "priority": "HIGH" if notification.is_urgent else "NORMAL",
-                # A device keeps at most four of these, so they name kinds and not channels.
+                # A device keeps at most four collapse keys, so use kinds, not channels.
                 "collapse_key": "call" if notification.kind == "call" else "chat",
                 "ttl": "60s" if notification.kind == "call" else "86400s",
             },
@@ -144,7 +144,7 @@ class FcmTransport:
         return headers, encode({"message": message})
 
     async def _refresh_token(self) -> DeliveryResult | None:
-        """Get an access token if there is none. Return the problem, if there is one."""
+        """Fetch an access token if needed. Return the failure, or None on success."""
         async with self._refresh_lock:
             wall = self._context.clock.wall()
             if self._token_expires_at > wall:
@@ -173,9 +173,9 @@ class FcmTransport:
 
 
 def build_fcm_data(notification: Notification, *, text: bool) -> dict[str, str]:
-    """Return the data of a message. Google can read it, so it has names and text only if allowed.
+    """Build an FCM data payload. Google can read it, so names and text are opt-in.
 
-    Apps without the text fetch the message by its ID.
+    Without the text, apps fetch the message by ID.
     """
     data = {
         "kind": notification.kind,
@@ -200,7 +200,7 @@ def build_fcm_data(notification: Notification, *, text: bool) -> dict[str, str]:
 
 
 def _interpret_response(response: PushServiceResponse) -> DeliveryResult:
-    """Return what Google's answer means for the device."""
+    """Convert an FCM response to a delivery result."""
     if response.status == 200:
         return DeliveryResult(result="sent")
     try:
@@ -228,7 +228,7 @@ def _interpret_response(response: PushServiceResponse) -> DeliveryResult:
 
 
 def _sign_assertion(account: ServiceAccount, wall: int) -> str:
-    """Return the signed request for an access token (RFC 7523)."""
+    """Return the signed JWT assertion for requesting an access token (RFC 7523)."""
     from cryptography.hazmat.primitives.asymmetric.padding import PKCS1v15
     from cryptography.hazmat.primitives.hashes import SHA256
 

@@ -1,7 +1,7 @@
-"""The messages between the server and the process that sends notifications.
+"""The IPC protocol between the server and the push sender process.
 
-Each message is a length of four bytes, and a Struct as MessagePack. The socket is an unnamed pair,
-so nobody else can open it.
+Each frame is a four-byte length followed by a MessagePack Struct. The transport is an anonymous
+socket pair, so no other process can connect.
 """
 
 import asyncio
@@ -15,14 +15,14 @@ from hearth.net.outbound.push.fcm import ServiceAccount
 from hearth.net.outbound.push.payload import TextPolicy
 
 FLUSH_DELAY_S = 0.01
-"""Time for which messages are gathered, so that many are one write."""
+"""How long frames are buffered, so that many share one write."""
 
 MAX_FRAME_BYTES = 1 << 20
-"""Maximum length of a message. The longest real one has a notification of some kilobytes."""
+"""Real frames are at most a few kilobytes."""
 
 
 class PushSenderConfig(Struct, frozen=True, array_like=True):
-    """The first message to the process: its settings, and the level of the log."""
+    """The first frame sent to the process: its settings and log level."""
 
     key: bytes
     origin: str
@@ -44,7 +44,7 @@ class PushRequest(Struct, frozen=True, array_like=True, gc=False):
 
 
 class PushResponse(Struct, frozen=True, array_like=True, gc=False):
-    """The result of the order with this number."""
+    """The result of the request with this number."""
 
     number: int
     sent: DeliveryResult
@@ -57,7 +57,7 @@ _encoder = Encoder()
 
 
 def encode_frame(message: PushSenderConfig | PushRequest | PushResponse) -> bytes:
-    """Return a message with its length. Raises UnicodeEncodeError."""
+    """Encode a message with its length prefix. Raises UnicodeEncodeError."""
     data = _encoder.encode(message)
     return len(data).to_bytes(4, "big") + data
 
@@ -74,14 +74,14 @@ async def read_frame(reader: asyncio.StreamReader) -> bytes:
 
 
 class FrameBatcher:
-    """Gathers frames, and gives those of `FLUSH_DELAY_S` to `write` together."""
+    """Buffers frames for `FLUSH_DELAY_S`, then passes them to `write` together."""
 
     def __init__(self, write: Callable[[bytes], None]) -> None:
         self._write = write
         self._frames: list[bytes] = []
 
     def add(self, frame: bytes) -> None:
-        """Write a frame soon."""
+        """Buffer a frame for the next write."""
         if not self._frames:
             asyncio.get_running_loop().call_later(FLUSH_DELAY_S, self._flush)
         self._frames.append(frame)

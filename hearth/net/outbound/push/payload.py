@@ -1,4 +1,4 @@
-"""The content of a notification on its way to a device, in a form that fits into a push."""
+"""Builds push payloads that fit the services' size limits."""
 
 from typing import Any, Literal
 
@@ -8,14 +8,14 @@ from hearth.core.serialization import encode
 from hearth.core.text.unicode import truncate
 
 TextPolicy = Literal["always", "encrypted", "never"]
-"""The operator's rule for names and message text in notifications."""
+"""The operator's policy for including names and message text in notifications."""
 
 MAX_TITLE_LENGTH = 200
 """Maximum length of a title. Every character takes at most 6 bytes in JSON."""
 
 
 def redact_notification(notification: Notification) -> tuple[str, str]:
-    """Return a title and a body that tell neither names nor text."""
+    """Return a title and body without names or message text."""
     if notification.kind == "test":
         return notification.title, notification.body
     return get_translations(notification.language).notifications.hidden[notification.kind], ""
@@ -24,11 +24,10 @@ def redact_notification(notification: Notification) -> tuple[str, str]:
 def build_web_push_payload(
     notification: Notification, origin: str, max_bytes: int, *, text: bool = True
 ) -> bytes:
-    """Return a notification in the form of declarative Web Push, as JSON of exactly `max_bytes`.
+    """Build a Declarative Web Push payload, as JSON of exactly `max_bytes`.
 
-    Safari shows this form by itself, and the service worker of the web client reads it in other
-    browsers. JSON may end in spaces, so all notifications are equally long, and their length tells
-    nothing. A long text is cut.
+    Safari displays it natively, and the web client's service worker handles it elsewhere. Long text
+    is truncated, and short text is padded with spaces so that the length reveals nothing.
     """
     title, body = (
         (notification.title, notification.body) if text else redact_notification(notification)

@@ -1,7 +1,7 @@
-"""Sends notifications through a process of its own, so that encryption never delays chat.
+"""Sends notifications through a subprocess, so that encryption never delays chat.
 
-The process (`sender_process`) starts with the first notification. If it ends, the outbox sends open
-notifications again through a new one, as after a network error.
+`sender_process` starts with the first notification. If it exits, the outbox retries pending
+notifications through a new one, as it would after a network error.
 """
 
 import asyncio
@@ -28,15 +28,15 @@ from hearth.net.outbound.push.ipc import (
 logger = logging.getLogger(__name__)
 
 RESTART_DELAY_S = 2.0
-"""Time between the end of a process and the next start. The outbox waits longer than this."""
+"""Delay before restarting the process. The outbox's retry delay is longer."""
 
 WATCHDOG_INTERVAL_S = 1.0
 MAX_SILENT_CHECKS = 25
-"""Seconds without any answer after which a process is killed. Push services have 10 seconds."""
+"""Watchdog checks without a response before the process is killed. Requests time out at 10 s."""
 
 
 class PushSender:
-    """The way to all push services. `get_config` returns the settings when a process starts."""
+    """The transport for all push services. `get_config` is called whenever the process starts."""
 
     def __init__(self, get_config: Callable[[], PushSenderConfig]) -> None:
         self._get_config = get_config
@@ -44,7 +44,7 @@ class PushSender:
         self._request_ids = count(1)
         self._batch = FrameBatcher(self._write)
         self._startup_buffer: list[bytes] = []
-        """Orders for a process that is still starting."""
+        """Requests buffered while the process is starting."""
         self._writer: asyncio.StreamWriter | None = None
         self._task: asyncio.Task[None] | None = None
         self._silent_checks = 0
@@ -76,7 +76,7 @@ class PushSender:
             self._writer.write(frames)
 
     async def _run(self) -> None:
-        """Run one process until it ends. Its open notifications are sent again later."""
+        """Run one process until it exits. Its pending notifications are retried later."""
         loop = asyncio.get_running_loop()
         try:
             await self._run_process()
@@ -139,10 +139,10 @@ class PushSender:
             future.set_result(response.sent)
 
     async def _watchdog(self, process: Process) -> None:
-        """Kill a process that answers nothing.
+        """Kill the process if it stops responding.
 
-        Turns of this event loop are counted, not seconds. If this process was suspended itself, it
-        does not blame the other one.
+        This counts checks rather than elapsed time, so that suspending the server does not get the
+        child killed.
         """
         while self._silent_checks <= MAX_SILENT_CHECKS:
             await asyncio.sleep(WATCHDOG_INTERVAL_S)
@@ -152,7 +152,7 @@ class PushSender:
             process.kill()
 
     async def close(self) -> None:
-        """End the process. The outbox has waited for running requests before."""
+        """Stop the process. The outbox has already waited for in-flight requests."""
         self._closed = True
         if self._task is not None:
             self._task.cancel()

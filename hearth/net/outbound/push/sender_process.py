@@ -1,8 +1,8 @@
-"""The process that sends notifications: `python -m hearth.net.outbound.push.sender_process PID`.
+"""The push sender process: `python -m hearth.net.outbound.push.sender_process PID`.
 
-`hearth.net.outbound.push.sender` starts it. PID is the server's process, and standard input is the
-socket to it. Secrets arrive through this socket only. The process ends with the socket, and ignores
-signals, so that the server can finish its requests first.
+`sender.py` starts it. PID is the parent process, and standard input is a socket to it. Secrets
+arrive only through that socket. The process exits when the socket closes, and ignores signals so
+that the server can finish its requests first.
 """
 
 import asyncio
@@ -42,7 +42,7 @@ from hearth.util.parent_process import exit_with_parent
 logger = logging.getLogger(__name__)
 
 NICENESS = 10
-"""Chat gets about nine times as much processor time as notifications, if both need one core."""
+"""Gives chat about nine times as much CPU time as push when they share a core."""
 
 
 class SenderContext(Struct):
@@ -64,12 +64,12 @@ def _create_transports(
 
 
 async def serve(sock: socket.socket) -> None:
-    """Send notifications until the socket ends."""
+    """Send notifications until the socket closes."""
     reader, writer = await asyncio.open_connection(sock=sock)
     try:
         await _handle_requests(reader, writer)
     except (EOFError, ConnectionError):
-        pass  # The server has ended.
+        pass  # The server has exited.
     finally:
         writer.close()
 

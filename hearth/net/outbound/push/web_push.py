@@ -24,19 +24,19 @@ PAYLOAD_BYTES = 2048
 """Length of every notification before encryption. Push services must accept 3,993 bytes."""
 
 FALLBACK_PAYLOAD_BYTES = 512
-"""Length without text, for a service that refuses `PAYLOAD_BYTES`."""
+"""Payload size without text, for services that reject `PAYLOAD_BYTES`."""
 
 PUSH_TTL_S, CALL_TTL_S = 86_400, 60
-"""How long a push service keeps a notification for a device that is off."""
+"""How long a push service keeps a notification for an offline device."""
 
 SIGNATURE_TTL_S, SIGNATURE_REFRESH_S = 12 * 3600, 6 * 3600
 """How long a signature is valid, and how long it is used. Services accept 24 hours at most."""
 
 WARNING_INTERVAL_S = 3600
-"""Interval at which the log repeats that a service refuses notifications."""
+"""Minimum time between rejection warnings for one service."""
 
 DEFAULT_CONTACT = "mailto:nobody@localhost"
-"""The contact of a server without one. Google and Mozilla accept it, and Apple does not."""
+"""Used if no contact is configured. Google and Mozilla accept it, but Apple does not."""
 
 _WNS_HEADERS = {
     "Content-Type": "application/octet-stream",
@@ -46,10 +46,10 @@ _WNS_HEADERS = {
 """Microsoft's service takes raw notifications in this type only. The policy must match the TTL."""
 
 _KEY_MISMATCH = re.compile(r"mismatch|not correspond|not match")
-"""The device has subscribed with another key of the server."""
+"""The device subscribed with a different VAPID key."""
 
 _BAD_SIGNATURE = re.compile(r'jwt|vapid|authorization ?header|"errno": ?109')
-"""The service refuses the server's signature, which all its devices share."""
+"""The service rejects the server's signature, which all its devices share."""
 
 _CHECK_SIGNATURE = "Set contact in section [push] to a real email address, and check the clock."
 
@@ -72,7 +72,7 @@ class WebPushTransport:
         """Send a notification to one device."""
         if get_push_host(device.address).endswith(
             ".invalid"
-        ):  # Chromium's mark of a removed address.
+        ):  # Chromium's marker for a removed subscription.
             return DeliveryResult(result="gone", reason=DELIVERY_ERRORS["unsubscribed"])
         if self._signer is None:
             # The first import runs in a thread, so that `encrypt` does not stall the event loop.
@@ -120,15 +120,15 @@ class WebPushTransport:
         return await self._client.post(device, device.address, build_request)
 
     def _topic(self, device: Device, notification: Notification) -> str:
-        """Return the name under which the service replaces an undelivered notification.
+        """Return the Topic header, which lets the service replace an undelivered notification.
 
-        It tells the service nothing about the channel. The limit is 32 characters.
+        It reveals nothing about the channel, and is limited to 32 characters.
         """
         tag = f"{device.id} {notification.tag}".encode()
         return keyed_hash(self._context.settings.key, "push topic", tag).hex()[:32]
 
     def _authorization(self, address: str) -> Mapping[str, str]:
-        """Return the signature for a service. All of its subscriptions share one for hours."""
+        """Return the VAPID headers for a service. They are cached for hours per origin."""
         origin, wall = str(URL(address, encoded=True).origin()), self._context.clock.wall()
         until, headers = self._signatures.get(origin, (0.0, {}))
         if not wall < until <= wall + SIGNATURE_REFRESH_S:  # The clock may have been set back.
@@ -145,7 +145,7 @@ class WebPushTransport:
         return headers
 
     def _warn(self, host: str, status: int) -> None:
-        """Log that a service refuses notifications, once an hour."""
+        """Log that a service rejects notifications, once an hour."""
         now = self._context.clock.now()
         if self._warned.get(host, 0.0) > now:
             return
@@ -154,7 +154,7 @@ class WebPushTransport:
         logger.warning("push refused host=%s status=%d", host, status)
 
     def _interpret_response(self, device: Device, response: PushServiceResponse) -> DeliveryResult:
-        """Return what the answer of a push service means for the device."""
+        """Convert a push service's response to a delivery result."""
         status = response.status
         text = f"{response.detail} {response.body.decode(errors='replace').lower()}"
         if response.is_throttled:

@@ -1,4 +1,4 @@
-"""Reads all files of an export once, to learn its channels, people, roles and emojis."""
+"""Reads all files of an export once, to learn its channels, users, roles and emojis."""
 
 from collections import Counter
 from collections.abc import Generator, Iterator
@@ -41,32 +41,32 @@ class DcePartition(Struct):
     truncated: bool = False
     has_media: bool = False
     has_opener: bool = False
-    """Whether it has Discord's own pointer to the message that a thread started from."""
+    """Whether it contains Discord's own thread starter message."""
     plain_text_score: int = 0
-    """Above 0 if names have replaced IDs in its texts, below 0 if not, and 0 if nothing tells."""
+    """Positive if mentions were exported as plain names, negative if as IDs, and 0 if unknown."""
 
 
 class DceIndex:
-    """The facts of one community in an export. A newer file overrules an older one."""
+    """An index of one guild in an export. Newer files override older ones."""
 
     def __init__(self, archive: ImportArchive, losses: FileLossTracker) -> None:
         self._archive, self._losses = archive, losses
         self.parts: list[DcePartition] = []
-        """The files of the community, from the oldest to the newest."""
+        """The files of the guild, from the oldest to the newest."""
         self.authors: dict[int, tuple[DceUser, str]] = {}
-        """Each author with the folder that the path of their image starts from."""
+        """Each author, with the folder that their avatar path is relative to."""
         self.roles: dict[int, DceRole] = {}
         self.emojis: dict[int, tuple[DceEmoji, str]] = {}
         self.emoji_uses: Counter[int] = Counter()
         self.private_authors: dict[int, set[int]] = {}
         """The authors in each private thread."""
         self._interned_roles: dict[DceRole, DceRole] = {}
-        """One object for each role, in place of one for each of its members."""
+        """Shares one object per role among all its members."""
         self._interaction_bots: set[int] = set()
         self._renamed: set[int] = set()
 
     def read(self, guild_id: int | None) -> Iterator[None]:
-        """Read the community `guild_id`, or else the largest one. Yield after each short step."""
+        """Read the guild `guild_id`, or else the largest one. Yield after each short step."""
         by_guild: dict[int, list[DcePartition]] = {}
         for entry in self._archive.entries:
             if _is_media(entry) and not entry.name.lower().endswith(".json"):
@@ -101,7 +101,7 @@ class DceIndex:
             items = JsonListReader(self._archive.read(entry), DceMessage)
             members = items.read_header("messages")
             if members is not None and not members.keys() >= {"guild", "channel"}:
-                for _ in items.pages():  # Another program has put them behind the messages.
+                for _ in items.pages():  # Another tool has moved these keys after the messages.
                     yield
                 members = items.members
             try:

@@ -11,11 +11,11 @@ _SIGN = re.compile(r"https?://\S+|<[@#a:][^\s<>]{1,60}>|:(\w{2,32}):|(?<![\w/&])
 _WORD = re.compile(r"[\w-]")
 
 _DELETED_PLACEHOLDERS = "@Unknown", "@deleted-role", "#deleted-channel"
-"""The exporter's words for things whose names it could not find."""
+"""The exporter's placeholders for names that it could not resolve."""
 
 
 class MentionTable:
-    """Tokens such as `<#1>` by plain names such as `#rules`. A name with two meanings has none."""
+    """Maps plain names such as `#rules` to tokens such as `<#1>`. Ambiguous names map to None."""
 
     def __init__(self, pairs: Iterable[tuple[str, str | None]] = ()) -> None:
         self.tokens: dict[str, str | None] = {}
@@ -25,7 +25,7 @@ class MentionTable:
         self._lengths = sorted({len(name) for name in self.tokens if len(name) < 120}, reverse=True)
 
     def longest_match(self, text: str, offset: int) -> str:
-        """Return the longest name that stands at a position as a whole word, or nothing."""
+        """Return the longest name that matches as a whole word at a position, or ""."""
         for length in self._lengths:
             name = text[offset : offset + length]
             if name in self.tokens and not _WORD.match(text, offset + len(name)):
@@ -36,7 +36,7 @@ class MentionTable:
 def build_guild_mentions(
     roles: dict[int, str], channels: dict[int, str], voice: set[int]
 ) -> MentionTable:
-    """Return the names of the roles and channels of a community."""
+    """Return the names of the roles and channels of a guild."""
     pairs: list[tuple[str, str | None]] = [(name, None) for name in _DELETED_PLACEHOLDERS]
     pairs += [(f"@{name}", f"<@&{id}>") for id, name in roles.items()]
     pairs += [(f"#{name}", f"<#{id}>") for id, name in channels.items()]
@@ -54,7 +54,7 @@ def build_emoji_mentions(emojis: Iterable[DceEmoji]) -> MentionTable:
 
 
 def score_plain_text(message: DceMessage) -> int:
-    """Return 1 if a message shows that names replaced IDs, -1 if it has IDs, and else 0."""
+    """Return 1 if a message shows that names replaced IDs, -1 if it has IDs, or else 0."""
     text = message.content or ""
     if "<" in text and _RAW.search(_CODE.sub("", text)):
         return -1
@@ -70,7 +70,7 @@ def score_plain_text(message: DceMessage) -> int:
 def restore_mentions(
     text: str, mentions: Iterable[DceUser], shared: MentionTable, emojis: MentionTable
 ) -> tuple[str, int]:
-    """Return a text with IDs for all unambiguous names, and the number of names that stay."""
+    """Replace unambiguous names with mentions. Return the text and the unresolved count."""
     users = MentionTable((f"@{_display_name(mention)}", f"<@{mention.id}>") for mention in mentions)
     parts, unresolved = _CODE.split(text), 0
     for number in range(0, len(parts), 2):

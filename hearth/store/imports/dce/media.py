@@ -1,4 +1,4 @@
-"""Finds the files that `--media` has saved, also after their folder was moved or renamed."""
+"""Finds the files that `--media` has saved, even after their folder was moved or renamed."""
 
 import re
 from urllib.parse import unquote
@@ -8,11 +8,11 @@ from hearth.store.imports.entries import ArchiveEntry
 
 _URL = re.compile(r"(?i)https?://")
 HASHED_SUFFIX = re.compile(r"(?i)-([0-9a-f]{5,16})(\.[^./]*)?$")
-"""The end of the names that the exporter gives to files: a part of the address's hash."""
+"""The suffix that the exporter appends to file names: part of the URL's hash."""
 
 
 def is_url(url: str) -> bool:
-    """Return whether the exporter has left a file on the internet."""
+    """Return whether this is a remote URL rather than a saved file."""
     return bool(_URL.match(url))
 
 
@@ -24,7 +24,7 @@ class DceMediaResolver:
         self._by_filename: dict[int, list[ArchiveEntry]] | None = None
 
     def find(self, path: str | None, folder: str) -> ArchiveEntry | None:
-        """Return the file that a JSON file in `folder` means, or None. Addresses are no files."""
+        """Resolve a path from a JSON file in `folder`. Return None for URLs and missing files."""
         if not path or is_url(path):
             return None
         for spelling in dict.fromkeys((path, unquote(path))):
@@ -36,7 +36,7 @@ class DceMediaResolver:
         return None
 
     def _find_by_filename(self, path: str) -> ArchiveEntry | None:
-        """Return the one file with the name of an absolute or outdated path."""
+        """Find a unique file by name, for absolute or outdated paths."""
         if self._by_filename is None:
             by_filename: dict[int, list[ArchiveEntry]] = {}
             for entry in self._archive.entries:
@@ -45,7 +45,7 @@ class DceMediaResolver:
         for spelling in encoding_variants(path.replace("\\", "/")):
             parts = fold_filename(spelling).split("/")
             found = self._by_filename.get(hash(parts[-1]), [])
-            # The short hashes of older exports repeat. Then the folder or the size must decide.
+            # The short hashes in older exports collide, so use the folder or size to decide.
             suffix = "/" + "/".join(parts[-2:])
             found = [
                 each for each in found if f"/{fold_filename(each.name)}".endswith(suffix)

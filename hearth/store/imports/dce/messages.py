@@ -1,4 +1,4 @@
-"""Turns the exporter's messages into Discord's forms."""
+"""Converts DiscordChatExporter messages to the import model."""
 
 import re
 from typing import Any
@@ -41,7 +41,7 @@ _SIGNS = re.compile(r"[@#:]")
 
 
 class DceMessageConverter:
-    """Converts the messages of one community."""
+    """Converts the messages of one guild."""
 
     def __init__(
         self, index: DceIndex, media: DceMediaResolver, channels: list[ForeignChannel]
@@ -61,12 +61,15 @@ class DceMessageConverter:
         )
         self._emojis = build_emoji_mentions(emoji for emoji, _ in index.emojis.values())
         self._plain = sum(part.plain_text_score for part in index.parts) >= 0
-        """Whether names have replaced IDs in files that do not show it. That is the default."""
+        """Whether to assume plain-text mentions in files with no evidence.
+
+        That is DCE's default.
+        """
 
     def convert(
         self, raw: schema.DceMessage, part: DcePartition, losses: FileLossTracker
     ) -> ForeignMessage | None:
-        """Return a message, or None if nothing of it can come over."""
+        """Convert a message, or return None if it has nothing to import."""
         folder, type = part.entry.folder, parse_type(raw.type, MESSAGE_TYPES)
         message = ForeignMessage(
             id=raw.id,
@@ -108,11 +111,11 @@ class DceMessageConverter:
             message.content = self._system_content(message, raw.content or "")
         if type in (_DEFAULT, _REPLY) and _is_empty(message):
             losses.add("dce_messages_empty", part.header.channel.name)
-            return message if raw.id in self._channels else None  # A thread keeps its start.
+            return message if raw.id in self._channels else None  # Keep thread starters.
         return message
 
     def build_thread_starter(self, start: schema.DceMessage, part: DcePartition) -> ForeignMessage:
-        """Return the message that shows, within a thread, the message that it started from."""
+        """Build the thread starter message, which references the message the thread began from."""
         author = self._convert_user(start.author, part.entry.folder)
         return ForeignMessage(
             id=start.id + 1,
@@ -265,7 +268,7 @@ class DceMessageConverter:
                     for field, value in fields
                 ],
             )
-            # Discord sends a gallery as several embeds with one address.
+            # Discord sends a gallery as several embeds with one URL.
             gallery = (
                 _drop_empty(url=each.url, image=self._convert_image(p, folder)) for p in images[1:]
             )
@@ -297,7 +300,7 @@ class DceMessageConverter:
 
 
 def _embed_type(embed: schema.DceEmbed, text: str) -> str | None:
-    """Return the type of a link's preview, which the export leaves out; None for a rich embed."""
+    """Return the type of a link's preview, which the export omits; None for a rich embed."""
     if not embed.url or embed.fields or embed.footer or embed.image or embed.images:
         return None
     if not (embed.title or embed.description or embed.author):

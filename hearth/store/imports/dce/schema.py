@@ -1,4 +1,4 @@
-"""The forms in DiscordChatExporter's JSON files. Older files lack many fields."""
+"""The schema of DiscordChatExporter's JSON files. Older files lack many fields."""
 
 from typing import Annotated
 
@@ -43,7 +43,7 @@ STICKER_FORMATS = {"Png": 1, "Apng": 2, "PngAnimated": 2, "Lottie": 3, "Gif": 4}
 
 
 def parse_type(name: str | int, numbers: dict[str, int], default: int = 0) -> int:
-    """Return Discord's number of a type. Types without a name in the exporter are digits."""
+    """Return Discord's number for a type. The exporter writes unknown types as digits."""
     name = str(name)
     return int(name) if name.isdecimal() and len(name) < 4 else numbers.get(name, default)
 
@@ -63,11 +63,11 @@ def parse_color(text: str | None) -> int:
 
 
 class DceModel(Struct, frozen=True, gc=False, kw_only=True, rename="camel"):
-    """The base of all forms."""
+    """The base for all DCE models."""
 
 
 class DceGuild(DceModel, frozen=True):
-    """The community. Direct messages have the ID 0."""
+    """The guild. Direct messages have the ID 0."""
 
     id: str | int
     name: str = ""
@@ -94,7 +94,7 @@ class DceHeader(DceModel, frozen=True):
 
 
 class DceRole(DceModel, frozen=True):
-    """A role of an author."""
+    """An author's role."""
 
     id: Id
     name: str = ""
@@ -103,7 +103,7 @@ class DceRole(DceModel, frozen=True):
 
 
 class DceUser(DceModel, frozen=True):
-    """A person, bot or webhook. `nickname` is the name that the community showed."""
+    """A user, bot or webhook. `nickname` is the name that the guild showed."""
 
     id: Id
     name: str = ""
@@ -133,7 +133,7 @@ class DceEmoji(DceModel, frozen=True):
 
 
 class DceSticker(DceModel, frozen=True):
-    """A sticker of a message."""
+    """A message's sticker."""
 
     id: Id
     name: str = ""
@@ -142,7 +142,7 @@ class DceSticker(DceModel, frozen=True):
 
 
 class DceReaction(DceModel, frozen=True):
-    """One emoji under a message."""
+    """A reaction."""
 
     emoji: DceEmoji
     count: int = 0
@@ -178,7 +178,7 @@ class DceCaption(DceModel, frozen=True):
 
 
 class DceField(DceModel, frozen=True):
-    """A field of an embed."""
+    """An embed's field."""
 
     name: str | None = None
     value: str | None = None

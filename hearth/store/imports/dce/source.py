@@ -21,7 +21,7 @@ MessageIterator = Iterator[tuple[int, tuple[DceMessage, DcePartition]]]
 
 
 class DceSource(FileSource):
-    """One community in the files of one or several runs of the exporter."""
+    """One guild in the files of one or several runs of the exporter."""
 
     def __init__(self, archive: ImportArchive, guild_id: int | None = None) -> None:
         super().__init__(archive)
@@ -29,7 +29,7 @@ class DceSource(FileSource):
         self._parts: dict[int, list[DcePartition]] = {}
         """The files of each channel. If two have the same message, the first one counts."""
         self._starts: dict[int | None, list[DcePartition]] = {}
-        """For each channel, the files of threads that begin with a message that its own lack."""
+        """For each channel, thread files whose starting message is missing from its own files."""
         self._converter: DceMessageConverter | None = None
 
     def _build_index(self) -> Iterator[None]:

@@ -1,4 +1,4 @@
-"""Derives the channels, threads, roles, emojis and members of a community from its files."""
+"""Derives the channels, threads, roles, emojis and members of a guild from its files."""
 
 import zlib
 
@@ -29,13 +29,13 @@ THREADS = 10, 11, 12
 VOICE = 2, 13
 
 _DELETED = "Deleted User", "deleted_user_"
-"""The starts of the names that Discord gives to deleted accounts."""
+"""Name prefixes that Discord gives to deleted accounts."""
 
 
 def build_guild(
     index: DceIndex, media: DceMediaResolver, losses: FileLossTracker
 ) -> tuple[ForeignGuild, list[ForeignChannel]]:
-    """Return the community and its threads. Nothing says who could see or do what."""
+    """Return the guild and its threads. The export contains no permissions."""
     newest = index.parts[-1].header.guild
     guild_id = int(newest.id)
     channels = _build_channels(index, guild_id, losses)
@@ -90,7 +90,9 @@ def build_members(index: DceIndex, users: dict[int, ForeignUser]) -> list[Foreig
 def _build_channels(
     index: DceIndex, guild_id: int, losses: FileLossTracker
 ) -> list[ForeignChannel]:
-    """Return all channels and threads in the order of their creation, also those without a file."""
+    """Return all channels and threads in the order of their creation, including those without a
+    file.
+    """
     described = {part.header.channel.id: part.header.channel for part in index.parts}
     with_first_post = {part.header.channel.id for part in index.parts if _is_post(part)}
     categories = {each.category: id for each in described.values() if (id := _category_id(each))}
@@ -124,7 +126,7 @@ def _build_channels(
 
 
 def _is_post(part: DcePartition) -> bool:
-    """Return whether a thread has its first message within, as the posts of a forum do."""
+    """Return whether a thread contains its own starting message, as forum posts do."""
     return part.first_id == part.header.channel.id
 
 
@@ -136,7 +138,7 @@ def _category_id(channel: DceChannel) -> int | None:
 def _build_emojis(
     index: DceIndex, media: DceMediaResolver, losses: FileLossTracker
 ) -> list[ForeignEmoji]:
-    """Return the emojis whose images were saved, the most used first."""
+    """Return the emojis whose images were saved, most used first."""
     emojis: list[ForeignEmoji] = []
     for id, _ in index.emoji_uses.most_common():
         emoji, folder = index.emojis[id]

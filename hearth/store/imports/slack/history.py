@@ -1,4 +1,4 @@
-"""Finds out which files hold the messages of each channel and thread, and gives them their IDs."""
+"""Indexes which files hold each channel's and thread's messages, and assigns message IDs."""
 
 import re
 from collections.abc import Iterator
@@ -39,7 +39,7 @@ _MAX_TITLE_LENGTH = 80
 _REMOVED_SUBTYPES = frozenset(
     {"message_changed", "message_deleted", "message_replied", "tombstone"}
 )
-"""Subtypes of records about earlier versions of messages. Their authors have taken these back."""
+"""Subtypes for superseded or deleted versions of messages, which their authors retracted."""
 
 _NOTICE_SUBTYPES = frozenset(
     {"bot_add", "bot_remove", "bot_enable", "bot_disable", "pinned_item", "unpinned_item"}
@@ -63,7 +63,7 @@ class DayFile(Struct, frozen=True, gc=False):
 
 
 class SlackTimeline(Struct):
-    """A channel or a thread, with the files that have messages of it."""
+    """A channel or thread, and the files that contain its messages."""
 
     conversation: SlackConversation
     days: list[DayFile] = []
@@ -160,12 +160,15 @@ class SlackHistory:
         parent_id = self._message_id(channel_id, message.thread_ts) if message.thread_ts else 0
         return parent_id if 0 < parent_id < id else channel_id
 
-    # The first reading
+    # Indexing
 
     def _read_channel(
         self, conversation: SlackConversation, taken: set[int], own: set[int] | None
     ) -> Iterator[None]:
-        """Note the days and threads of a channel. Its IDs avoid `taken`, and are added to `own`."""
+        """Record the days and threads of a channel.
+
+        Its IDs avoid `taken`, and are added to `own`.
+        """
         parents: dict[int, tuple[str, SlackExportMessage]] = {}
         threads: dict[int, SlackTimeline] = {}
         for entry in conversation.files:
@@ -205,7 +208,7 @@ class SlackHistory:
         taken: set[int],
         own: set[int] | None,
     ) -> int:
-        """Return the ID of a message, or 0 if it is left out."""
+        """Return a message's ID, or 0 if it is omitted."""
         micros = parse_slack_ts(message.ts)
         self._workspace.record_app(message)
         if reason := _skip_reason(message):
@@ -263,7 +266,7 @@ class SlackHistory:
 
 
 def _title_candidates(message: SlackExportMessage) -> Iterator[str | None]:
-    """Yield the texts that could name a message's thread, the best first."""
+    """Yield the texts that could name a message's thread, best first."""
     yield message.text
     yield from (file.title or file.name for file in message.files or (message.file,) if file)
     for block in filter(None, decode_items(message.blocks, SlackBlock)):
@@ -273,13 +276,13 @@ def _title_candidates(message: SlackExportMessage) -> Iterator[str | None]:
 
 
 def _strip_content(message: SlackExportMessage) -> SlackExportMessage:
-    """Return a message without its content, which would fill the memory."""
+    """Return a message without its content, to save memory."""
     user = (message.comment and message.comment.user) or message.user
     return SlackExportMessage(ts=0, user=user, bot_id=message.bot_id, username=message.username)
 
 
 def _skip_reason(message: SlackExportMessage) -> str:
-    """Return the reason why a record is no message of the community, or nothing."""
+    """Return the reason to skip a record, or "" to import it."""
     subtype = message.subtype or ""
     if message.hidden or subtype in _REMOVED_SUBTYPES:
         return "slack_versions_left_out"

@@ -13,7 +13,7 @@ _LABELED = re.compile(r"<(?:[@#]|!subteam\^)([A-Z0-9]{2,30})\|([^<>]{1,500})>")
 
 
 class SlackExportMarkup(SlackBlockConverter):
-    """Converts the texts of one message, and collects the people that they mention."""
+    """Converts the texts of one message, and collects the users that they mention."""
 
     keeps_markdown = False
     max_text_length = 100_000
@@ -37,7 +37,7 @@ class SlackExportMarkup(SlackBlockConverter):
         return super().convert_blocks(blocks)
 
     def collect_labels(self, text: str) -> None:
-        """Note the names that mrkdwn gives to IDs. Rich text has only the IDs."""
+        """Record the names that mrkdwn gives to IDs. Rich text has only the IDs."""
         self._labels |= {id: unescape_entities(label) for id, label in _LABELED.findall(text)}
 
     def resolve_mention(self, sign: str, id: str, label: str | None) -> Span:

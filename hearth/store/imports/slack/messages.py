@@ -1,4 +1,4 @@
-"""Turns Slack's messages into Discord's forms."""
+"""Converts Slack messages to the import model."""
 
 import re
 from collections.abc import Callable
@@ -59,7 +59,7 @@ class SlackMessageConverter:
         conversation: SlackConversation,
         losses: FileLossTracker,
     ) -> ForeignMessage | None:
-        """Return a message, or None if nothing of it can come over."""
+        """Convert a message, or return None if it has nothing to import."""
         markup = self._workspace.create_markup()
         message = ForeignMessage(
             id=id,
@@ -80,7 +80,7 @@ class SlackMessageConverter:
         if attachments := [item for item in items if item]:
             pretexts = (markup.convert_mrkdwn(attachment.pretext) for attachment in attachments)
             message.content = _join_lines(message.content, *pretexts)
-            # The import cuts embeds to size, and counts what it cuts.
+            # The importer truncates embeds later, and records the losses.
             embeds = (attachment_to_embed(markup, attachment) for attachment in attachments)
             message.embeds = msgspec.to_builtins(
                 [embed for embed in embeds if truncate_embeds([embed])]
@@ -89,7 +89,7 @@ class SlackMessageConverter:
         message.parts_left_out = markup.skipped + items.count(None)
         if not (message.content or message.attachments or message.embeds):
             losses.add("slack_messages_empty", conversation.name)
-            if raw.thread_ts != raw.ts:  # A thread keeps its start.
+            if raw.thread_ts != raw.ts:  # Keep thread starters.
                 return None
         message.mentions = [*markup.mentions.values()]
         if raw.reactions:
@@ -102,7 +102,7 @@ class SlackMessageConverter:
             return markup.convert_mrkdwn(
                 "\n".join(f"_{line}_" for line in text.splitlines() if line)
             )
-        # Slack shows the blocks. The text only stands in for them, with ambiguous marks.
+        # Slack displays the blocks. The text is only a fallback, with ambiguous markup.
         markup.collect_labels(text)
         blocks = decode_items(raw.blocks, SlackBlock)
         rendered = markup.convert_blocks([block for block in blocks if block])

@@ -1,4 +1,4 @@
-"""The forms in Slack's export."""
+"""The schema of Slack's export."""
 
 import re
 from typing import TypeVar
@@ -7,16 +7,16 @@ import msgspec
 from msgspec import Raw, Struct
 
 EXPORT_TOKEN = re.compile(rb"(?<=[?&;])t(?:oken)?=xox[a-z]-[\w-]+")
-"""The export's token in the address of a file. It opens the files of private channels too."""
+"""The export token in file URLs. It also grants access to files in private channels."""
 
 MAX_LISTED = 100
-"""Maximum blocks or attachments of a message. Slack allows no more."""
+"""Maximum number of blocks or attachments of a message. Slack allows no more."""
 
 T = TypeVar("T")
 
 
 class SlackModel(Struct, frozen=True, gc=False, kw_only=True):
-    """The base of all forms."""
+    """The base for all Slack export models."""
 
 
 class SlackIcons(SlackModel, frozen=True):
@@ -27,7 +27,7 @@ class SlackIcons(SlackModel, frozen=True):
 
 
 class SlackProfile(SlackModel, frozen=True):
-    """The names and images of a person or bot."""
+    """The names and images of a user or bot."""
 
     name: str | None = None
     real_name: str | None = None
@@ -58,7 +58,7 @@ class SlackTopic(SlackModel, frozen=True):
 
 
 class SlackPin(SlackModel, frozen=True):
-    """A pin of a channel. Its `id` is the `ts` of the message."""
+    """A channel's pin. Its `id` is the `ts` of the message."""
 
     id: str | None = None
     created: float | None = None
@@ -82,7 +82,7 @@ class SlackChannel(SlackModel, frozen=True):
 
 
 class SlackFile(SlackModel, frozen=True):
-    """A file of a message. Its address has a token of the export."""
+    """A file of a message. Its URL has a token of the export."""
 
     id: str | None = None
     name: str | None = None
@@ -97,7 +97,7 @@ class SlackFile(SlackModel, frozen=True):
 
 
 class SlackReaction(SlackModel, frozen=True):
-    """One emoji under a message."""
+    """A reaction."""
 
     name: str = ""
     count: int | None = None
@@ -118,7 +118,7 @@ class SlackComment(SlackModel, frozen=True):
 
 
 class SlackExportMessage(SlackModel, frozen=True):
-    """A message. `blocks` and `attachments` are read apart, because apps put anything there."""
+    """A message. `blocks` and `attachments` are decoded separately, as apps put anything there."""
 
     ts: str | float
     subtype: str | None = None
@@ -142,7 +142,7 @@ class SlackExportMessage(SlackModel, frozen=True):
 
 
 def decode_items(raw: Raw, form: type[T]) -> list[T | None]:
-    """Return the items of a list without the export's token. Those of another form are None."""
+    """Decode a list's items with the export token removed. Malformed items become None."""
     items = (_try_decode(EXPORT_TOKEN.sub(b"", bytes(raw)), list[Raw]) if raw else None) or []
     return [_try_decode(each, form) for each in items[:MAX_LISTED]]
 

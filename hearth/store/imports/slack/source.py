@@ -12,16 +12,16 @@ from hearth.store.imports.slack.messages import SlackMessageConverter
 from hearth.store.imports.slack.workspace import SlackWorkspace
 
 SAMPLED_LINKS = 3
-"""Links to files that the survey tries, to learn whether they have expired."""
+"""How many file links the survey probes to detect expiry."""
 
 _ESTIMATED_DOWNLOAD_S = 0.3
-"""Expected time for the download of one file."""
+"""Estimated download time per file."""
 
 _THREAD_STARTER = 21
 
 
 class SlackSource(FileSource):
-    """The channels of a workspace. Without a `host`, only files within the export come over."""
+    """A Slack workspace export. Without a `host`, only files inside the export are imported."""
 
     def __init__(self, archive: ImportArchive, host: FileHost | None = None) -> None:
         super().__init__(archive)
@@ -31,7 +31,7 @@ class SlackSource(FileSource):
         self._link_count = 0
 
     async def survey(self) -> SourceSurvey:
-        """Return what an import would bring, and whether the links to files still work."""
+        """Survey the export, and check whether its file links still work."""
         self._links, self._link_count = [], 0
         survey = await super().survey()
         survey.waiting_s = self._link_count * _ESTIMATED_DOWNLOAD_S
@@ -105,7 +105,7 @@ class SlackSource(FileSource):
                 yield message
 
     async def _probe_links(self) -> str | None:
-        """Return the reason why none of the tried links gives a file, or None if one does."""
+        """Return why all sampled links fail, or None if one works."""
         for url in self._links:
             try:
                 async for _ in self.read_file(url, 0):

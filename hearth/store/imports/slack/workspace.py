@@ -1,4 +1,4 @@
-"""Reads the people and channels of a workspace, and finds the folder of each channel."""
+"""Reads the users and channels of a workspace, and finds the folder of each channel."""
 
 import re
 from collections import Counter
@@ -47,7 +47,7 @@ T = TypeVar("T")
 
 
 class SlackConversation(Struct):
-    """A channel with the files of its days."""
+    """A channel and its daily files."""
 
     id: int
     raw: SlackChannel
@@ -61,7 +61,7 @@ class SlackConversation(Struct):
 
 
 class SlackWorkspace:
-    """The lists at the top of an export."""
+    """The user and channel lists at the root of an export."""
 
     def __init__(
         self, archive: ImportArchive, losses: FileLossTracker, can_fetch: Callable[[str], bool]
@@ -87,7 +87,7 @@ class SlackWorkspace:
             for page in self._read_list(SlackChannel, "dms.json", "mpims.json")
             for each in page
         ]
-        # A channel that both lists have is private.
+        # A channel in both lists is private.
         for name, private in ("groups.json", True), ("channels.json", False):
             for page in self._read_list(SlackChannel, name):
                 for each in page:
@@ -105,7 +105,7 @@ class SlackWorkspace:
         self._assign_day_files(dms)
 
     def get_user(self, name: str, profile: SlackProfile | None = None) -> ForeignUser:
-        """Return a person. Only their messages describe people of other organisations."""
+        """Return a user. Users from other organizations are described only in their messages."""
         if name not in self.users and (profile or name == "USLACKBOT"):
             profile = profile or SlackProfile(name="Slackbot")
             self.users[name] = self._convert_user(
@@ -139,7 +139,7 @@ class SlackWorkspace:
         return SlackExportMarkup(self.users.get, self.channels)
 
     def build_guild(self) -> ForeignGuild:
-        """Return the workspace as a community. Archived channels are in a category of their own."""
+        """Return the workspace as a guild. Archived channels are in a category of their own."""
         public = [
             conversation.raw for conversation in self.conversations if not conversation.private
         ]
@@ -201,7 +201,7 @@ class SlackWorkspace:
         )
 
     def _assign_day_files(self, dms: list[SlackChannel]) -> None:
-        """Give each channel its files. A folder that no list names could be private."""
+        """Assign files to channels. Unlisted folders are skipped, because they could be private."""
         folders: dict[str, list[ArchiveEntry]] = {}
         top = f"{self._archive.root}/".lstrip("/")
         for entry in self._archive.entries:
@@ -246,7 +246,7 @@ class SlackWorkspace:
         )
 
     def _workspace_name(self) -> str:
-        """Return the name of the workspace. Only the name of the download has it."""
+        """Return the workspace name, which appears only in the export's file name."""
         for name in self._archive.name, *self._archive.root.split("/"):
             workspace, marked, _ = name.partition(" Slack export")
             if workspace and marked:

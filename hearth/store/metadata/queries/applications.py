@@ -1,4 +1,4 @@
-"""Applications, their emojis and their request logs in SQL."""
+"""SQL storage for applications, their emojis and their request logs."""
 
 from hearth.core.bots.application_emojis import ApplicationEmoji
 from hearth.core.bots.request_log import RequestLog
@@ -14,7 +14,7 @@ REQUEST_LOGS = Table(
 
 
 class ApplicationQueries(BaseQueries):
-    """Reads of applications."""
+    """Queries for applications."""
 
     async def owned_applications(self, owner_id: int) -> list[Application]:
         return await self._few(APPLICATIONS, "WHERE owner_id = ? ORDER BY id", owner_id)

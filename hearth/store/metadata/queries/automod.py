@@ -1,4 +1,4 @@
-"""Automod rules in SQL."""
+"""SQL storage for automod rules."""
 
 from hearth.core.moderation.automod.models import AutomodRule
 from hearth.store.metadata.tables import Table

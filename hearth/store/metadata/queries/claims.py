@@ -1,4 +1,4 @@
-"""The people of imported guilds in SQL."""
+"""SQL queries for imported authors and claims."""
 
 from collections.abc import Iterable
 from typing import TypeVar
@@ -50,11 +50,11 @@ _ID_TABLES = ("users", "guilds", "channels", "roles", "webhooks", "applications"
 _CLAIMED = "EXISTS (SELECT 1 FROM claims WHERE author_id = imported_authors.id)"
 
 _HASH_BATCH_SIZE = 200
-"""Marks in one statement."""
+"""Hashes per statement."""
 
 
 class ClaimQueries(BaseQueries):
-    """Reads of imported authors, claims and objections."""
+    """Queries for imported authors, claims and objections."""
 
     async def get_import_origin(self, guild_id: int) -> ImportOrigin | None:
         return await self._one(ORIGINS, "guild_id = ?", guild_id)
@@ -155,7 +155,7 @@ class ClaimQueries(BaseQueries):
 
         def read(connection: SqlConnection) -> list[Row]:
             among, values = connection.in_condition(key, wanted)
-            # The sum keeps the engines from reading the whole guild by its index.
+            # The `+ 0` stops the query planner from scanning the whole guild by its index.
             clause = f"WHERE {among} AND guild_id + 0 = ? ORDER BY {key}"
             return table.many(connection, clause, (values, guild_id))
 

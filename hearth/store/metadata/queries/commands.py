@@ -1,4 +1,4 @@
-"""Application commands and their permissions in SQL."""
+"""SQL storage for application commands and their permissions."""
 
 from hearth.core.bots.commands.models import ApplicationCommand, CommandPermissions, CommandSet
 from hearth.core.users.models import Application
@@ -17,7 +17,7 @@ _INSTALLED = (
 
 
 class CommandQueries(BaseQueries):
-    """Reads of commands."""
+    """Queries for commands."""
 
     async def get_command(self, command_id: int) -> ApplicationCommand | None:
         return await self._one(COMMANDS, "id = ?", command_id)

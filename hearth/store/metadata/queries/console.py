@@ -1,4 +1,4 @@
-"""The searches of the operator's console in SQL."""
+"""SQL queries for the operator console's searches."""
 
 from hearth.core.operator.models import OperatorLogEntry
 from hearth.core.operator.ports import (
@@ -35,7 +35,7 @@ _ACCOUNT_COLUMNS = [
 
 
 class ConsoleQueries(BaseQueries):
-    """Reads for the console."""
+    """Queries for the console."""
 
     async def _contains_condition(
         self, text: str, table: str, *columns: str

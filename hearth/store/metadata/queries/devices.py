@@ -1,4 +1,4 @@
-"""Devices for notifications in SQL."""
+"""SQL storage for devices for notifications."""
 
 from hearth.core.notifications.push.models import DeviceUse, StoredDevice
 from hearth.store.metadata.base import BaseQueries
@@ -9,7 +9,7 @@ DEVICE_USES = Table(DeviceUse, "device_uses", ["device_id"], parents=[("devices"
 
 
 class DeviceQueries(BaseQueries):
-    """Reads of devices."""
+    """Queries for devices."""
 
     async def list_devices(self, user_id: int) -> list[StoredDevice]:
         return await self._few(DEVICES, "WHERE user_id = ? ORDER BY id", user_id)

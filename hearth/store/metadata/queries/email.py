@@ -1,4 +1,4 @@
-"""E-mail addresses, waiting letters, digests and known devices in SQL."""
+"""SQL queries for email addresses, queued emails, digests and known devices."""
 
 from hearth.core.messages.mentions import Mention
 from hearth.core.notifications.email.models import Digest, EmailAddress, KnownDevice, QueuedEmail
@@ -13,7 +13,7 @@ KNOWN_DEVICES = Table(KnownDevice, "known_devices", ["user_id", "hash"])
 
 
 class EmailQueries(BaseQueries):
-    """Reads of everything that belongs to e-mail."""
+    """Email-related queries."""
 
     async def get_email_address(self, user_id: int) -> EmailAddress | None:
         return await self._one(EMAIL_ADDRESSES, "user_id = ?", user_id)

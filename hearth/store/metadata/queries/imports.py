@@ -1,4 +1,4 @@
-"""Imports and their ledger in SQL."""
+"""SQL storage for imports and their ledger."""
 
 from collections.abc import Sequence
 
@@ -30,7 +30,7 @@ _BY_MESSAGE = (
 
 
 class ImportQueries(BaseQueries):
-    """Reads of imports."""
+    """Queries for imports."""
 
     async def get_import_run(self, id: int) -> ImportRun | None:
         return await self._one(IMPORTS, "id = ?", id)

@@ -1,4 +1,4 @@
-"""Answered interactions and ephemeral messages in SQL."""
+"""SQL storage for answered interactions and ephemeral messages."""
 
 from hearth.core.bots.interactions.models import EphemeralMessage, Interaction
 from hearth.store.metadata.base import BaseQueries
@@ -15,7 +15,7 @@ _OLDEST = "WHERE id < ? ORDER BY id LIMIT ?"
 
 
 class InteractionQueries(BaseQueries):
-    """Reads of interactions and ephemeral messages."""
+    """Queries for interactions and ephemeral messages."""
 
     async def get_interaction(self, id: int) -> Interaction | None:
         return await self._one(INTERACTIONS, "id = ?", id)

@@ -1,4 +1,4 @@
-"""Invites, former names, flags, notes and last visits of people in SQL."""
+"""SQL queries for join sources, former names, flags, notes and last-seen dates."""
 
 from collections.abc import Iterable
 
@@ -24,7 +24,7 @@ LAST_SEEN = Table(LastSeen, "visits", ["user_id"], parents=[("users", "user_id")
 MEMBER_RECORD_TABLES = (JOIN_SOURCES, FORMER_NAMES, MEMBER_FLAGS, MODERATOR_NOTES, LAST_SEEN)
 
 _PAGE_SIZE = 10_000
-"""IDs decoded at a time. They take about a millisecond, in which the event loop cannot run."""
+"""IDs decoded per page. Each page blocks the event loop for about a millisecond."""
 
 
 def _former_name_condition(
@@ -37,7 +37,7 @@ def _former_name_condition(
 
 
 class MemberRecordQueries(BaseQueries):
-    """Reads of what moderators keep of people."""
+    """Queries for moderation records."""
 
     async def get_join_source(self, guild_id: int, user_id: int) -> JoinSource | None:
         return await self._one(JOIN_SOURCES, "guild_id = ? AND user_id = ?", guild_id, user_id)

@@ -1,4 +1,4 @@
-"""Everything that decides about notifications in SQL, read for many people at once."""
+"""Batched SQL queries for notification settings and decisions."""
 
 from collections.abc import Iterable, Mapping, Sequence
 
@@ -24,7 +24,7 @@ DECISIONS = Table(
 
 
 class _ClientSettings(msgspec.Struct):
-    """The part of a person's settings that notifications depend on."""
+    """The part of a user's settings that notifications depend on."""
 
     status: str = "online"
     locale: str = "en-US"
@@ -37,7 +37,7 @@ _DEFAULTS = _ClientSettings()
 
 
 class NotificationQueries(BaseQueries):
-    """Reads and writes of everything that decides about notifications."""
+    """Queries for notification settings and decisions."""
 
     async def get_device_user_ids(self) -> set[int]:
         return {*await self._ids("DISTINCT user_id", "FROM devices")}
@@ -96,7 +96,7 @@ class NotificationQueries(BaseQueries):
 def _load_recipient_settings(
     connection: SqlConnection, user_ids: list[int]
 ) -> dict[int, RecipientSettings]:
-    """Return the wishes of people who changed any setting or blocked somebody."""
+    """Return settings for the users who changed a default or blocked someone."""
     condition, parameter = connection.in_condition("user_id", user_ids)
     settings: dict[int, dict[int, NotificationSettings]] = {}
     for each in NOTIFICATION_SETTINGS.many(connection, f"WHERE {condition}", (parameter,)):
@@ -115,7 +115,7 @@ def _load_recipient_settings(
             preferences[each.user_id] = each.data
         else:
             found = _decode_client_settings(each.data)
-            # Most people need no wishes of their own.
+            # Most users can share the default settings.
             if found.status == "dnd" or not found.locale.startswith("en"):
                 shared[each.user_id] = found
     return {

@@ -1,4 +1,4 @@
-"""Authorizations with their codes and tokens, signing keys and integrations in SQL."""
+"""SQL storage for authorizations with their codes and tokens, signing keys and integrations."""
 
 from hearth.core.oauth.integrations import Integration
 from hearth.core.oauth.models import AccessToken, Authorization, AuthorizationCode, SigningKey
@@ -18,7 +18,7 @@ _BY_EXPIRY = f"WHERE {_BY_USER_AND_APPLICATION} ORDER BY expires_at_ms, hash"
 
 
 class OAuthQueries(BaseQueries):
-    """Reads for OAuth2."""
+    """Queries for OAuth2."""
 
     async def get_authorization(self, user_id: int, application_id: int) -> Authorization | None:
         return await self._one(AUTHORIZATIONS, _BY_USER_AND_APPLICATION, user_id, application_id)

@@ -1,4 +1,4 @@
-"""Reports and appeals in SQL."""
+"""SQL storage for reports and appeals."""
 
 from hearth.core.guilds.bans import Ban
 from hearth.core.moderation.reports.models import Appeal, Report
@@ -24,7 +24,7 @@ def _guild_condition(guild_id: int | None) -> tuple[str, list[int]]:
 
 
 class ReportQueries(BaseQueries):
-    """Reads of reports and appeals."""
+    """Queries for reports and appeals."""
 
     async def get_report(self, report_id: int) -> Report | None:
         return await self._one(REPORTS, "id = ?", report_id)

@@ -1,4 +1,4 @@
-"""Actions of moderators, and what is kept for them, in SQL."""
+"""SQL queries for moderator actions and their retained data."""
 
 from collections.abc import Iterable
 
@@ -37,7 +37,7 @@ _DELETIONS = "12, 32, 112"
 
 
 class UndoQueries(BaseQueries):
-    """Reads of what can be undone and restored."""
+    """Queries for undoable actions and retained data."""
 
     async def get_moderator_actions(
         self, guild_id: int, ids: Iterable[int]

@@ -1,4 +1,4 @@
-"""Webhooks in SQL."""
+"""SQL storage for webhooks."""
 
 from collections.abc import Sequence
 
@@ -24,11 +24,11 @@ CROSSPOSTS = Table(
 )
 
 _BATCH_SIZE = 500
-"""Maximum IDs in one statement."""
+"""Maximum number of IDs in one statement."""
 
 
 class WebhookQueries(BaseQueries):
-    """Reads of webhooks."""
+    """Queries for webhooks."""
 
     async def get_webhook_guild_id(self, webhook_id: int) -> int | None:
         return await self._value("SELECT guild_id FROM webhooks WHERE id = ?", webhook_id)
