@@ -209,7 +209,7 @@ def restore(
 
 
 def _takeover_hint(operator: AdminClient) -> str:
-    """Return the end of a sentence that gives the takeover command for the restored data."""
+    """Return the end of a sentence that gives the failover command for the restored data."""
     argv = ["hearth", "backups", "run", "--take-over"]
     if operator.data is not None:
         argv += ["--data", operator.data]

@@ -72,7 +72,7 @@ def _chown_tree(folder: int, uid: int, gid: int, started_ns: int) -> None:
         for entry in entries:
             if entry.name == "lost+found":  # It belongs to the file system.
                 continue
-            with suppress(FileNotFoundError):  # Deleted meanwhile.
+            with suppress(FileNotFoundError):  # Deleted in the meantime.
                 if entry.is_dir(follow_symlinks=False):
                     with _open_nofollow(entry.name, os.O_DIRECTORY, folder) as inner:
                         _chown_tree(inner, uid, gid, started_ns)

@@ -32,8 +32,8 @@ def find_newer_data(
         raise click.UsageError("Use either --newer or --revive-accounts.")
     if named is not None and not _is_readable(named):
         raise click.ClickException(
-            f"{named} has no readable {METADATA_FILE} and {KEY_FILE}. If its metadata are in PostgreSQL, make"
-            " a backup with `hearth admin backup`, and name that."
+            f"{named} has no readable {METADATA_FILE} and {KEY_FILE}. If its metadata are in"
+            " PostgreSQL, make a backup with `hearth admin backup`, and name that."
         )
     if named is not None:
         return [named]

@@ -1,4 +1,4 @@
-"""Prints `config.example.toml`, or with `page` `docs/reference/configuration.md`."""
+"""Prints `config.example.toml`, or the configuration reference if given the argument `page`."""
 
 import sys
 

@@ -23,7 +23,7 @@ def get_data_dir(values: ConfigValues) -> Path:
 
 
 def is_network_unconfigured(values: ConfigValues) -> bool:
-    """Return whether no setting says how people reach the server."""
+    """Return whether no setting says how users reach the server."""
     return not (
         values["http"].keys() & {"listen", "public_url", "trusted_proxies"}
         or values["tls"].keys() & {"names", "certificate"}

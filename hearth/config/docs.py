@@ -33,9 +33,9 @@ mode = "open"
 ```
 
 Then start Hearth with `hearth serve --config FILE`. `config.example.toml` lists every setting with
-its default. Hearth reads this file once, at the start: restart it after a change.
+its default. Hearth reads this file once at startup, so restart it after a change.
 
-Settings come from five places. Later ones win:
+Settings come from five sources. Later ones win:
 
 1. the defaults, and the choice of the [setup page](#setup)
 2. the [console](../operate/console.md#settings), for common settings at runtime
@@ -44,7 +44,7 @@ Settings come from five places. Later ones win:
 5. the options `--data` and `--listen`
 
 In environment variables and options, the items of a list are separated by commas. An unknown
-section or key, or an invalid value, stops the start. The error names the place and valid values.
+section or key, or an invalid value, prevents startup. The error names the source and valid values.
 
 | Section | Settings for |
 | --- | --- |

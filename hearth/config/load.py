@@ -164,7 +164,7 @@ def _check_cluster(values: Mapping[str, Mapping[str, Any]]) -> None:
 
 
 def parse_option(source: str, section: str, key: str, text: str) -> Any:
-    """Parse the text of the option `source` as a setting's value. Raises ConfigError."""
+    """Parse the text of the `source` option as a setting's value. Raises ConfigError."""
     return _validate(source, section, key, text, strict=False)
 
 

@@ -1,4 +1,4 @@
-"""All settings: one Struct for each section of the settings file.
+"""All settings: one Struct for each section of the config file.
 
 The docstring of a setting is printed in `config.example.toml` and
 `docs/reference/configuration.md`, so it tells an operator what the setting does and why. `make
@@ -165,10 +165,11 @@ class TlsConfig(Struct, frozen=True, kw_only=True):
     """
 
     issuer: Literal["auto", "acme", "own"] = "auto"
-    """The source of the certificate for `names`. `acme` is the authority of `acme_directory`, and
-    using it accepts its terms of service. `own` is an authority of this server for
-    [home networks](../install/https.md#a-home-network). `auto` means `own` if all names are
-    private, and otherwise `acme`."""
+    """The source of the certificate for `names`. `acme` is the certificate authority (CA) at
+    `acme_directory`, and using it accepts its terms of service. `own` is this server's local CA,
+    for [home networks](../install/https.md#a-home-network). `auto` means `own` if all names are
+    private, and otherwise `acme`.
+    """
 
     acme_directory: AcmeDirectoryUrl = LETS_ENCRYPT
     """The ACME directory URL. The default is Let's Encrypt."""
@@ -194,7 +195,7 @@ class TlsConfig(Struct, frozen=True, kw_only=True):
 
     @property
     def uses_local_ca(self) -> bool:
-        """Whether the server's own authority issues its certificate."""
+        """Whether the local CA issues the certificate."""
         if not self.names or self.issuer == "acme":
             return False
         return self.issuer == "own" or all(map(is_private, self.names))
@@ -209,7 +210,7 @@ class TlsConfig(Struct, frozen=True, kw_only=True):
 class SetupConfig(Struct, frozen=True, kw_only=True):
     """The [setup page](../install/index.md#the-first-start) of a new server.
 
-    Hearth offers the page if the data directory is new, and no setting says how people reach the
+    Hearth offers the page if the data directory is new, and no setting says how users reach the
     server. The page stores its choice in `tls/setup.toml` of the data directory. Your own settings
     win over that file, and with `listen` it is ignored.
     """
@@ -228,7 +229,7 @@ class SetupConfig(Struct, frozen=True, kw_only=True):
     """
 
     https_port: SetupPort = 443
-    """The port for HTTPS. Public authorities connect to ports 443 and 80 only."""
+    """The HTTPS port. Public CAs only connect to ports 443 and 80."""
 
     http_port: SetupPort = 80
     """The port that redirects to HTTPS."""
@@ -273,9 +274,10 @@ class ApplicationsConfig(Struct, frozen=True, kw_only=True):
     """Applications and their bots."""
 
     creators: Literal["everyone", "operators", "nobody"] = "everyone"
-    """The people who can create applications in the web client. `operators` means the accounts that
+    """The users who can create applications in the web client. `operators` means the accounts that
     `hearth admin operator list` shows. Existing applications keep working, and `hearth admin bot
-    create` works with every value."""
+    create` works with every value.
+    """
 
     per_person: Annotated[int, Meta(ge=1, le=1000, description="a number from 1 to 1000")] = 10
     """Maximum number of applications per user."""
@@ -285,16 +287,18 @@ class DiscoveryConfig(Struct, frozen=True, kw_only=True):
     """The list of communities on this server."""
 
     enabled: Boolean = True
-    """Whether communities can choose to be listed. Everybody with an account here can find and join
-    a listed community. With `false`, no community is listed, and joining needs an invite."""
+    """Whether communities can choose to be listed. Everyone with an account here can find and join
+    a listed community. With `false`, no community is listed, and joining needs an invite.
+    """
 
 
 class ConsoleConfig(Struct, frozen=True, kw_only=True):
     """The operator's console in the web client."""
 
     enabled: Boolean = True
-    """Whether operators can manage people, communities and the server in the web client. With
-    `false`, operators only get alerts, and all else needs `hearth admin`."""
+    """Whether operators can manage users, communities and the server in the web client. With
+    `false`, operators only get alerts, and all else needs `hearth admin`.
+    """
 
 
 class StorageConfig(Struct, frozen=True, kw_only=True):
@@ -312,9 +316,10 @@ class StorageConfig(Struct, frozen=True, kw_only=True):
     data."""
 
     counters: ValkeyUrl | None = None
-    """The servers of Valkey or Redis (version 7 or later) that keep failed log-ins, upload quotas
-    and similar counters. Without them, a restart or a takeover resets these counters. See
-    [Use Valkey](../operate/index.md#use-valkey)."""
+    """The servers of Valkey or Redis (version 7 or later) that keep failed logins, upload quotas
+    and similar counters. Without them, a restart or a failover resets these counters. See
+    [Use Valkey](../operate/index.md#use-valkey).
+    """
 
     map_size_bytes: Annotated[
         int,
@@ -329,7 +334,8 @@ class StorageConfig(Struct, frozen=True, kw_only=True):
         int, Meta(ge=0, le=1 << 46, description="a whole number of bytes, at most 64 TiB")
     ] = 256 << 20
     """Free space to keep on the disk of the data directory. If less is left, new messages and edits
-    are refused with status 503. Reading and deleting still work, so that people can free space."""
+    are refused with status 503. Reading and deleting still work, so that users can free space.
+    """
 
     compact_hours: Annotated[
         int, Meta(ge=0, le=8760, description="a whole number of hours from 0 to 8760")
@@ -338,9 +344,9 @@ class StorageConfig(Struct, frozen=True, kw_only=True):
     from the data files. With 0, only `hearth admin compact` does."""
 
     files: FileBackend = "disk"
-    """The place of images and files. `disk` means `blobs/` in the data directory. An S3
-    [bucket](../operate/index.md#files-in-a-bucket) needs the keys below. If there are files
-    already, `hearth files copy` brings them there.
+    """Where images and files are stored. `disk` means `blobs/` in the data directory. An S3
+    [bucket](../operate/index.md#files-in-a-bucket) needs the settings below. Use `hearth files
+    copy` to transfer existing files.
     """
 
     s3_endpoint: BucketEndpoint | None = None
@@ -356,7 +362,7 @@ class StorageConfig(Struct, frozen=True, kw_only=True):
     delete objects."""
 
     s3_secret: BucketSecret | None = None
-    """The secret of the access key. The environment variable keeps it out of the settings file."""
+    """The secret of the access key. The environment variable keeps it out of the config file."""
 
     direct_downloads: Boolean = False
     """Whether clients get the files of messages [straight from the
@@ -416,7 +422,7 @@ class BackupsConfig(Struct, frozen=True, kw_only=True):
     delete objects."""
 
     s3_secret: BucketSecret | None = None
-    """The secret of the access key. The environment variable keeps it out of the settings file."""
+    """The secret of the access key. The environment variable keeps it out of the config file."""
 
     sftp_key: SftpKey | None = None
     """File with the private SSH key for SFTP, without a passphrase."""
@@ -439,12 +445,14 @@ class MediaConfig(Struct, frozen=True, kw_only=True):
     size."""
 
     user_bytes_per_hour: Bytes = 2 << 30
-    """Maximum size of all files that one person or bot uploads within an hour. A `scale` above 1 in
-    `[limits]` raises it."""
+    """Maximum size of all files that one user or bot uploads within an hour. A `scale` above 1 in
+    `[limits]` raises it.
+    """
 
     user_bytes: Bytes = 0
-    """Maximum size of all files of one person or bot. 0 means no limit. Deleted files do not count,
-    nor do files that were sent before Hearth had this setting."""
+    """Maximum size of all files of one user or bot. 0 means no limit. Deleted files do not count,
+    nor do files that were sent before Hearth had this setting.
+    """
 
     guild_bytes: Bytes = 0
     """Maximum size of all files in one community. 0 means no limit."""
@@ -460,8 +468,9 @@ class MediaConfig(Struct, frozen=True, kw_only=True):
     """The forbidden attachment types, in the same format. This overrides `allowed_types`."""
 
     sticker_packs: tuple[GuildId, ...] = ()
-    """IDs of communities whose stickers everybody on this server can send, in every channel.
-    Everybody also sees the name and the description of these communities."""
+    """IDs of communities whose stickers everyone on this server can send, in every channel.
+    Everyone also sees the name and the description of these communities.
+    """
 
     cache_bytes: Annotated[
         int, Meta(ge=1 << 20, le=1 << 50, description="a whole number of bytes, at least 1 MiB")
@@ -477,7 +486,8 @@ class VoiceConfig(Struct, frozen=True, kw_only=True):
     udp: UdpAddress | None = None
     """Address and port for media. If it is not set, media uses the first TCP address of `listen` in
     `[http]` with the same port number: open this port for UDP too. Behind a proxy, set an address
-    that people can reach directly."""
+    that users can reach directly.
+    """
 
     addresses: tuple[MediaIp, ...] = ()
     """The IP addresses that clients send media to, the best first. Bots get the first IPv4 address.
@@ -485,10 +495,11 @@ class VoiceConfig(Struct, frozen=True, kw_only=True):
     client gets the address by which it reached the server."""
 
     guests_check: Boolean = True
-    """Whether people without an account can
+    """Whether users without an account can
     [test their connection](../install/index.md#does-voice-get-through) on the page `/voice-check`.
     The page shows the addresses that calls use. Set `false` if these must stay unknown, for example
-    behind another company's proxy."""
+    behind another company's proxy.
+    """
 
     same_address: Boolean = True
     """Whether a bot must send media from the IP address of its gateway connection, so that nobody
@@ -510,11 +521,12 @@ class VoiceConfig(Struct, frozen=True, kw_only=True):
     derives a name and a password from it for each client, which are valid for one day."""
 
     p2p: Boolean = False
-    """Whether a call of two people can go [directly](../use/index.md#calls-of-two) from browser to
-    browser. Both people must turn it on in their settings, because each then learns the other's
+    """Whether a call of two users can go [directly](../use/index.md#calls-of-two) from browser to
+    browser. Both users must turn it on in their settings, because each then learns the other's
     network address. To find their public addresses, the browsers ask the servers in `stun` and
-    `turn`. Without such a server, two people behind different routers rarely connect directly, and
-    talk through Hearth instead."""
+    `turn`. Without such a server, two users behind different routers rarely connect directly, and
+    talk through Hearth instead.
+    """
 
     viewer_kbps: Kbps = 0
     """Maximum video bandwidth per viewer, in kbit/s. Above it, quality is reduced. Streams that
@@ -523,10 +535,11 @@ class VoiceConfig(Struct, frozen=True, kw_only=True):
     """
 
     upload_kbps: Kbps = 0
-    """Maximum video bandwidth to all people together, in kbit/s, for a server on a home connection.
+    """Maximum video bandwidth to all users together, in kbit/s, for a server on a home connection.
     It is shared equally among the viewers, and bandwidth that one does not need goes to the others.
-    0 means no limit. Audio is never limited: leave about 100 kbit/s for each person in a call. With
-    several `processes`, each gets an equal part."""
+    0 means no limit. Audio is never limited: leave about 100 kbit/s for each user in a call. With
+    several `processes`, each gets an equal part.
+    """
 
     processes: Annotated[int, Meta(ge=0, le=64, description="a number from 0 to 64")] = 0
     """Number of [separate processes](../install/voice.md#processes) for media. 0 means that the
@@ -539,15 +552,17 @@ class PushConfig(Struct, frozen=True, kw_only=True):
     """[Notifications](../operate/notifications.md#push-services) on devices with no open client."""
 
     contact: ContactAddress | None = None
-    """Your e-mail address, which push services get with each notification. They write to it if this
-    server causes problems. Apple refuses notifications without a contact. If `public_url` in
-    `[http]` is an `https` address with a domain, that address is the default."""
+    """Your email address, which push services get with each notification. They write to it if this
+    server causes problems. Apple rejects notifications without a contact. If `public_url` in
+    `[http]` is an `https` address with a domain, that address is the default.
+    """
 
     content: Literal["always", "encrypted", "never"] = "encrypted"
     """Whether notifications contain names and the text of messages. `encrypted` means only where
     the push service cannot read them, as in browsers. `always` includes Firebase and UnifiedPush
-    apps without keys. `never` means that devices learn only that there is something new. People can
-    also turn text off for themselves."""
+    apps without keys. `never` means that devices learn only that there is something new. Users can
+    also turn text off for themselves.
+    """
 
     fcm_account: FilePath | None = None
     """The file with a Google service account, in JSON. Android apps that register with Firebase
@@ -571,11 +586,11 @@ class OutboundConfig(Struct, frozen=True, kw_only=True):
 
 
 class PreviewsConfig(Struct, frozen=True, kw_only=True):
-    """[Previews of links](../operate/index.md#link-previews) in messages, which Hearth makes."""
+    """[Link previews](../operate/index.md#link-previews) that Hearth adds to messages."""
 
     enabled: Boolean = True
     """Whether messages with links get a preview: title, description and image of the page. For
-    this, Hearth sends requests to the servers that people link to. Set `false` if these servers
+    this, Hearth sends requests to the servers that users link to. Set `false` if these servers
     must not learn the address of yours.
     """
 
@@ -591,7 +606,8 @@ class GifsConfig(Struct, frozen=True, kw_only=True):
 
     api_key: Password | None = None
     """Your API key, which turns on search and trending GIFs. Link previews must be on too. The
-    environment variable keeps the key out of the settings file."""
+    environment variable keeps the key out of the config file.
+    """
 
     rating: Literal["g", "pg", "pg-13", "r"] = "pg-13"
     """The most mature content that results may have."""
@@ -626,12 +642,14 @@ class ImportsConfig(Struct, frozen=True, kw_only=True):
     """[Imports](../operate/import.md) of communities from other services."""
 
     discord_client_id: ClientId | None = None
-    """The client ID of your application at Discord. With it and its secret, people can
-    [log in with Discord](../operate/import.md#authors-and-their-claims) to claim their messages."""
+    """The client ID of your application at Discord. With it and its secret, users can
+    [log in with Discord](../operate/import.md#authors-and-their-claims) to claim their messages.
+    """
 
     discord_client_secret: ClientSecret | None = None
-    """The client secret of that application. The environment variable keeps it out of the settings
-    file."""
+    """The client secret of that application. The environment variable keeps it out of the config
+    file.
+    """
 
     discord_url: Origin = "https://discord.com"
     """The base URL of Discord's API and login page. Bot tokens are sent there. Change it only to
@@ -656,7 +674,7 @@ class ImportsConfig(Struct, frozen=True, kw_only=True):
 
 
 class EmailConfig(Struct, frozen=True, kw_only=True):
-    """[E-mail](../operate/accounts.md#e-mail): digests, password resets and warnings.
+    """[Email](../operate/accounts.md#e-mail): digests, password resets and warnings.
 
     Hearth sends no email until `server` and `sender` are set. `hearth doctor mail ADDRESS` sends a
     test email and says what is wrong.
@@ -680,18 +698,19 @@ class EmailConfig(Struct, frozen=True, kw_only=True):
     """The SMTP username. Without it, Hearth does not authenticate."""
 
     password: Password | None = None
-    """The password of `user`. The environment variable keeps it out of the settings file."""
+    """The password of `user`. The environment variable keeps it out of the config file."""
 
     sender: SenderAddress | None = None
     """The From address. Many SMTP servers accept only the address of `user`."""
 
     text: Boolean = True
-    """Whether digests may contain the text of messages. Every person can also turn it off for
-    themselves. Without text, a digest has only the number of messages, and names nobody."""
+    """Whether digests may contain the text of messages. Every user can also turn it off for
+    themselves. Without text, a digest has only the number of messages, and names nobody.
+    """
 
 
 class UpdatesConfig(Struct, frozen=True, kw_only=True):
-    """[Upgrades](../operate/upgrade.md), and the way back."""
+    """[Upgrades](../operate/upgrade.md) and rollbacks."""
 
     url: ReleaseUrl | None = None
     """A page that lists the latest release's files, such as its checksum file. Hearth reads it at
@@ -713,14 +732,15 @@ class UpdatesConfig(Struct, frozen=True, kw_only=True):
         int, Meta(ge=1, le=3650, description="a whole number of days from 1 to 3650")
     ] = 14
     """Days after which the snapshot is deleted. Until then, it keeps the messages, files and
-    accounts that people have deleted since the upgrade."""
+    accounts that users have deleted since the upgrade.
+    """
 
 
 class ClusterConfig(Struct, frozen=True, kw_only=True):
     """[Several machines](../scale/cluster.md#several-machines) that serve one Hearth.
 
-    If `address` is set, this machine is a node of a cluster. All nodes serve people, and one of
-    them, the owner, makes all changes. If it fails, another one takes over within seconds. All
+    If `address` is set, this machine is a node of a cluster. All nodes serve users, and one of
+    them, the leader, makes all changes. If it fails, another one takes over within seconds. All
     nodes need the same `metadata`, `messages` and `files` in `[storage]`.
     """
 
@@ -734,7 +754,8 @@ class ClusterConfig(Struct, frozen=True, kw_only=True):
 
     key: Secret | None = None
     """The secret that all nodes share. It encrypts everything between them, and no machine can join
-    without it. The environment variable keeps it out of the settings file."""
+    without it. The environment variable keeps it out of the config file.
+    """
 
     name: NodeName | None = None
     """This node's unique name in `hearth cluster` and in logs. The default is the host name."""
@@ -742,7 +763,8 @@ class ClusterConfig(Struct, frozen=True, kw_only=True):
     roles: NodeRoles = ("gateway", "rest", "voice", "jobs")
     """The [tasks](../scale/cluster.md#roles) of this node: `gateway` keeps the connections of
     clients, `rest` takes requests and files, and `voice` carries calls. Nodes with `jobs` share
-    searches, link previews and notifications, and one of them is the owner."""
+    searches, link previews and notifications, and one of them is the leader.
+    """
 
     region: Region | None = None
     """This machine's region. Voice channels can choose a region for their calls."""
@@ -765,15 +787,17 @@ class SsoConfig(Struct, frozen=True, kw_only=True):
 
     client_secret: ClientSecret | None = None
     """The secret of this client. Leave it out for a public client. The environment variable keeps
-    it out of the settings file."""
+    it out of the config file.
+    """
 
     name: ProviderName | None = None
     """The label of the login button. The default is the ID."""
 
     new_accounts: Literal["registration", "open", "invite", "closed"] = "registration"
-    """The people of this provider who can create an account. `open` means all of them, `invite`
+    """The users of this provider who can create an account. `open` means all of them, `invite`
     those with an invite, and `closed` no one. `registration` means the `mode` in `[registration]`.
-    Choose `open` only if you decide who has an account at the provider."""
+    Choose `open` only if you decide who has an account at the provider.
+    """
 
 
 class ConfigSource(Struct, frozen=True):

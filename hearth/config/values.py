@@ -179,8 +179,8 @@ FileType = Annotated[
     str,
     Meta(
         pattern=r"^(\.[a-z0-9.]{1,32}|[a-z]+/(\*|[a-z0-9.+-]{1,100}))$",
-        description="a type such as image/png or image/*, an extension such as .exe, or a list of these,"
-        " in lowercase",
+        description="a type such as image/png or image/*, an extension such as .exe, or a list of"
+        " these, in lowercase",
     ),
 ]
 GuildId = Annotated[

@@ -56,7 +56,7 @@ async def open_runtime(
 
     `metrics` counts the message log's commits. In a cluster, `agent` already holds the lock.
 
-    Raises AlreadyRunning, Unusable, StorageFull, OSError.
+    Raises `AlreadyRunningError`, `StorageOpenError`, `StorageFullError`, OSError.
     """
     data, reserve_bytes = config.server.data, config.storage.reserve_bytes
     clock = clock or SystemClock()

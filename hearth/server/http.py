@@ -92,7 +92,7 @@ def create_http_server(
 
 
 def load_certificate(config: Config, tasks: BackgroundTasks) -> ServerCertificate | None:
-    """Load the configured certificate and keep it current. Raises BadCertificate."""
+    """Load the configured certificate and keep it current. Raises `CertificateError`."""
     if config.tls.certificate is None or config.tls.key is None:
         return None
     challenges = ChallengeResponder(config.server.data) if config.tls.names else None

@@ -69,7 +69,8 @@ def register_store_metrics(metrics: Metrics, runtime: Runtime, rest: HttpApp) ->
     metrics.register_labeled(
         "hearth_storage_away", "gauge",
         "1 if the database or the cluster with this data could not be reached at its last use.",
-        lambda: {'data="messages"': int(log.is_upstream_unavailable()), 'data="metadata"': int(metadata.is_unavailable())},
+        lambda: {'data="messages"': int(log.is_upstream_unavailable()),
+                 'data="metadata"': int(metadata.is_unavailable())},
     )  # fmt: skip
     gauge("hearth_alerts", "Active operator alerts.",
           lambda: len(runtime.alerts.active()))  # fmt: skip

@@ -57,7 +57,7 @@ class StopSignal(asyncio.Event):
         restart.install_handlers(self, self._stop, is_worker=worker is not None)
         if worker is not None:
             self._loop.add_signal_handler(signal.SIGHUP, self._on_sighup)
-            # The launcher blocks all signals, and the owner inherits that.
+            # The supervisor blocks all signals, and the leader inherits that mask.
             signal.pthread_sigmask(signal.SIG_SETMASK, ())
 
     @property

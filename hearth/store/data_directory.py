@@ -1,7 +1,7 @@
-"""Verifies that no file of the stores is cut short, before anything opens them.
+"""Detects truncated store files before anything opens them.
 
-LMDB maps its file into memory: reading behind the end of a shortened file kills the process. Both
-stores treat an empty file as a new one, so lost data would look like a new server.
+LMDB memory-maps its file, so reading past the end of a truncated one kills the process. Both stores
+treat an empty file as new, so data loss would look like a fresh install.
 """
 
 import os
@@ -12,28 +12,28 @@ from struct import Struct as Layout
 from hearth.core.ports.errors import StorageOpenError
 
 POSTGRES_ID_FILE = "metadata.postgresql"
-"""File with the ID that a PostgreSQL database must have. It exists if the metadata are there."""
+"""Holds the expected ID of the PostgreSQL database. Exists only if the metadata is there."""
 
 CASSANDRA_ID_FILE = "messages.cassandra"
-"""File with the ID that a Cassandra keyspace must have. It exists if the messages are there."""
+"""Holds the expected ID of the Cassandra keyspace. Exists only if the messages are there."""
 
 RESTORE_DIR = "restore.part"
-"""Folder of the data directory that exists while a restore runs."""
+"""Subdirectory that exists while a restore is running."""
 
 PLAN_FILE = "order.json"
-"""File in `RESTORE_DIR` that marks a restore from the console, which a start completes."""
+"""Marks a restore requested from the console, which the next start completes."""
 
 _RESTORE_HINT = "Restore it from a backup."
 
 _META = Layout("<16x2I2Q")
-"""Start of a meta page: the page's header, then magic, version, address and size of the map."""
+"""Start of a meta page: page header, magic, version, map address and map size."""
 _TABLE = Layout("<I2H5Q")
 """Root of a table: page size or 0, flags, depth, branches, leaves, overflows, entries, root."""
 _ENDS = Layout("<2Q")
 _PAGE = Layout("<Q2x3H")
-"""Header of a page: number, flags, end of its list of nodes."""
+"""Page header: number, flags, end of the node list."""
 _NODE = Layout("<4H")
-"""Header of a node: length of its data or its child (low, high), flags, length of its key."""
+"""Node header: data length or child page (low, high), flags, key length."""
 _MAGIC, _BRANCH, _LEAF, _OVERFLOW = 0xBEEFC0DE, 1, 2, 1
 
 
@@ -49,10 +49,7 @@ def has_messages(data: Path) -> bool:
 
 
 def require_intact(data: Path, *, uses_postgres: bool = False) -> None:
-    """Raise `StorageOpenError` if a file of the data directory is cut short, empty or missing.
-
-    `uses_postgres` says that the settings name a PostgreSQL database for the metadata.
-    """
+    """Raise `StorageOpenError` if a store file is truncated, empty or missing."""
     if (data / RESTORE_DIR / PLAN_FILE).exists():
         raise StorageOpenError(
             f"A restore into {data} was interrupted. Start the server to complete it."
@@ -89,7 +86,7 @@ def require_intact(data: Path, *, uses_postgres: bool = False) -> None:
 
 
 def require_messages(data: Path) -> None:
-    """Raise `StorageOpenError` if the message log is empty or missing, although there are users."""
+    """Raise `StorageOpenError` if users exist but the message log is empty or missing."""
     messages = data / "messages" / "data.mdb"
     if not _size(messages):
         raise StorageOpenError(
@@ -102,10 +99,10 @@ def _size(path: Path) -> int:
 
 
 def _is_truncated(file: int) -> bool:
-    """Return whether LMDB's file lacks pages that are in use.
+    """Return whether the LMDB file is missing pages that are in use.
 
-    Free pages at the end of a file may never have been written. Pages are therefore missing only if
-    they are not in the list of free ones. A file that is not LMDB's is not recognised here.
+    Trailing free pages may never have been written, so pages on the free list do not count. This
+    does not detect files in another format.
     """
     size = os.fstat(file).st_size
     first = os.pread(file, 4096, 0)
@@ -130,7 +127,7 @@ def _is_truncated(file: int) -> bool:
 
 
 def _iter_free_pages(file: int, page_size: int, number: int, depth: int) -> Iterator[int]:
-    """Yield the numbers of the free pages. Raises EOFError if their table is cut short."""
+    """Yield the numbers of the free pages. Raises EOFError if their table is truncated."""
     if not depth:
         return
     data = _read_pages(file, page_size, number, 1)

@@ -1,4 +1,4 @@
-"""Copies files and hashes them on the way, with little memory, and stops before a disk is full."""
+"""File system helpers: streaming copies with hashing and space checks, and durable writes."""
 
 import ctypes
 import hashlib
@@ -11,18 +11,17 @@ from hearth.store.free_space import NO_SPACE_ERRNOS, disk_full_error, free_bytes
 
 CHUNK_BYTES = 1 << 20
 SPACE_CHECK_BYTES = 16 << 20
-"""Bytes after which the free disk space is checked again."""
+"""Recheck free disk space after this many bytes."""
 
 FLUSH_BYTES = 32 << 20
-"""Bytes after which a copy is flushed. The server's own flushes would wait for larger amounts."""
+"""Fsync a copy this often. A larger backlog would stall the server's own fsyncs."""
 
 
 class FileCopier:
-    """Writes files below `folder`, readable by their owner only.
+    """Writes owner-only files under `folder`.
 
-    Raises `StorageFullError` if less than `reserve_bytes` would stay free. `check_canceled` is
-    called between two pieces, and may raise to stop the copy. Small files are durable only after
-    `os.sync`.
+    Raises `StorageFullError` if less than `reserve_bytes` would remain free. `check_canceled` runs
+    between chunks and may raise to cancel. Small files are durable only after `os.sync`.
     """
 
     def __init__(
@@ -85,7 +84,7 @@ def read_chunks(path: Path) -> Iterator[bytes]:
 def digest_file(path: Path, check_canceled: Callable[[], None] = lambda: None) -> FileDigest:
     """Return the size and hash of a file.
 
-    `check_canceled` is called for each piece, and may raise.
+    `check_canceled` is called for each chunk, and may raise.
     """
     digest, size = hashlib.sha256(), 0
     for chunk in read_chunks(path):
@@ -96,7 +95,7 @@ def digest_file(path: Path, check_canceled: Callable[[], None] = lambda: None) -
 
 
 def fsync_dir(folder: Path) -> None:
-    """Flush the names in a folder to disk."""
+    """Flush a directory's entries to disk."""
     descriptor = os.open(folder, os.O_RDONLY | os.O_DIRECTORY)
     try:
         os.fsync(descriptor)
@@ -105,7 +104,7 @@ def fsync_dir(folder: Path) -> None:
 
 
 def sync_filesystem(folder: Path) -> None:
-    """Flush everything on the disk of a folder. `os.sync` would wait for all other disks too."""
+    """Flush the file system containing a directory. `os.sync` would wait for all others too."""
     descriptor = os.open(folder, os.O_RDONLY | os.O_DIRECTORY)
     try:
         if ctypes.CDLL(None).syncfs(descriptor):
@@ -122,7 +121,7 @@ def make_private_dirs(path: Path) -> None:
 
 
 def write_durably(path: Path, content: bytes) -> None:
-    """Write a small file durably. It is never there in part."""
+    """Write a small file atomically and durably."""
     new = path.with_name(f"{path.name}.new")
     descriptor = os.open(new, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
     with os.fdopen(descriptor, "wb") as file:

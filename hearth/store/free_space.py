@@ -1,4 +1,4 @@
-"""Free disk space, and the errors that say which disk or setting has no room left."""
+"""Free disk space, and errors that name the full disk or exhausted limit."""
 
 import errno
 import os
@@ -9,17 +9,17 @@ import lmdb
 from hearth.core.ports.errors import StorageFullError
 
 NO_SPACE_ERRNOS = frozenset({errno.ENOSPC, errno.EDQUOT, errno.EFBIG, errno.EROFS})
-"""Error numbers of the system for a file that cannot grow."""
+"""The errno values for a file that cannot grow."""
 
 _DEFAULT_RESERVE_BYTES = 256 << 20
-"""Free space that is asked for where no reserve is set."""
+"""Free space to ask for when no reserve is configured."""
 
 _FULL_THRESHOLD_BYTES = 1 << 20
-"""With less free space than this, an I/O error of LMDB means a full disk."""
+"""Below this much free space, an LMDB I/O error means that the disk is full."""
 
 
 def free_bytes(path: Path) -> int:
-    """Return how many bytes may still be written to the disk of `path`; 0 if it cannot be asked."""
+    """Return the free bytes on the disk of `path`, or 0 if unknown."""
     try:
         found = os.statvfs(path)
     except OSError:
@@ -47,10 +47,10 @@ def log_full_error(map_size_bytes: int) -> StorageFullError:
 
 
 def translate_lmdb_error(error: Exception, path: Path, map_size_bytes: int) -> Exception:
-    """Return `StorageFullError` for an error of LMDB that means a lack of space, else `error`."""
+    """Map an LMDB out-of-space error to `StorageFullError`; return others unchanged."""
     if isinstance(error, lmdb.MapFullError):
         return log_full_error(map_size_bytes)
-    # LMDB calls a write that ends early an I/O error, and that is how a disk fills up.
+    # A full disk causes a short write, which LMDB reports as an I/O error.
     if isinstance(error, lmdb.Error) and (
         error.code in {errno.ENOSPC, errno.EDQUOT}
         or (error.code == errno.EIO and free_bytes(path) < _FULL_THRESHOLD_BYTES)
@@ -60,7 +60,7 @@ def translate_lmdb_error(error: Exception, path: Path, map_size_bytes: int) -> E
 
 
 def _format_size(count: int) -> str:
-    """Return a number of bytes for people, rounded up."""
+    """Format a byte count, rounding up."""
     for step, unit in ((1 << 30, "GiB"), (1 << 20, "MiB")):
         if count >= step:
             return f"{-(-count * 10 // step) / 10:g} {unit}"

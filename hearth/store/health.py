@@ -1,4 +1,4 @@
-"""Decides when the failures of a database need the operator."""
+"""Decides when database failures should alert the operator."""
 
 import time
 from collections.abc import Callable
@@ -13,7 +13,7 @@ from hearth.core.retry import FailureKind
 from hearth.core.service_health import OUTAGE_THRESHOLD_S
 
 RECOVERY_S = 90.0
-"""How long a refusal must stay away to count as fixed. Other statements can succeed meanwhile."""
+"""A rejection counts as fixed after this long without recurring, whatever else succeeds."""
 
 
 def classify(error: BaseException) -> FailureKind:
@@ -28,10 +28,10 @@ def classify(error: BaseException) -> FailureKind:
 
 
 class StoreHealth:
-    """The recent outcomes of requests to one database. Any thread may use it.
+    """Tracks recent request outcomes for one database. Thread-safe.
 
-    Unlike with `ServiceHealth`, one success ends no alert: a refusal can concern a single table.
-    A series of failures keeps the text of the first one, so that its alert does not change.
+    Unlike `ServiceHealth`, one success does not clear an alert, because a rejection may affect a
+    single table. A run of failures keeps the first message, so the alert stays stable.
     """
 
     def __init__(self, now: Callable[[], float] = time.monotonic) -> None:
@@ -58,11 +58,11 @@ class StoreHealth:
             self._outage = now, str(error)
 
     def problem(self) -> str | None:
-        """Return the text of the alert that is due, if there is one."""
+        """Return the current alert message, if any."""
         outage = self._outage
         if rejection := self._active_rejection(self._now()):
             return rejection
-        # One failure on an idle server proves no outage.
+        # A single failure on an idle server is not an outage.
         return outage[1] if outage and self._failed_at - outage[0] >= OUTAGE_THRESHOLD_S else None
 
     def _active_rejection(self, now: float) -> str | None:

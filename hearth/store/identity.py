@@ -36,7 +36,7 @@ def read_identity(data: Path) -> ServerIdentity | None:
 
 
 def adopt_identity(data: Path, identity: ServerIdentity, files: str) -> None:
-    """Let a data directory belong to the server with this identity. `files` is the setting.
+    """Bind a data directory to a server identity. `files` is the `storage.files` setting.
 
     Raises `StorageOpenError` if the directory belongs to another server.
     """
@@ -68,7 +68,7 @@ def _read_or_empty(path: Path) -> bytes:
 
 
 def _write(path: Path, content: bytes) -> None:
-    """Write a file that is never there in part."""
+    """Write a file atomically."""
     new = path.with_name(f"{path.name}.new")
     descriptor = os.open(new, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
     with os.fdopen(descriptor, "wb") as file:

@@ -1,7 +1,7 @@
-"""Remembers the addresses at which a data directory last reached its storage servers.
+"""Records where a data directory last reached its storage servers.
 
-A start waits for a server that is away, or goes on without it. A changed address that does not
-answer is more likely mistyped, so it stops the start.
+Startup waits for an unavailable server, or continues without it. But if the address has changed and
+does not respond, it is probably a typo, so startup fails.
 """
 
 import logging
@@ -20,11 +20,11 @@ from hearth.store.transfer.state import BackendSettings, get_storage_layout
 logger = logging.getLogger(__name__)
 
 ADDRESSES_FILE = "addresses.json"
-"""File with the last working address of each setting, without names and passwords."""
+"""Holds each setting's last working address, without credentials."""
 
 
 class AddressSettings(BackendSettings, Protocol):
-    """The settings that have addresses: the section [storage]."""
+    """The address settings in [storage]."""
 
     @property
     def s3_region(self) -> str: ...
@@ -44,21 +44,21 @@ class KnownAddresses:
         }
 
     def has_changed(self, setting: str) -> bool:
-        """Return whether another address worked last. Earlier versions have noted none."""
+        """Return whether the address differs from the last working one, if one was recorded."""
         return self._load().get(setting) not in (None, self._current.get(setting))
 
     def record(self, setting: str) -> None:
-        """Note that the address of a setting works. This blocks: call it in a thread."""
+        """Record that a setting's address works. Blocking: call it in a thread."""
         known, address = self._load(), self._current[setting]
         if address is None or known.get(setting) == address:
             return
         try:
             write_durably(self._path, msgspec.json.encode(known | {setting: address}))
-        except OSError as error:  # A server also starts on a full disk.
+        except OSError as error:  # A full disk must not prevent startup.
             logger.warning("address not recorded setting=%s reason=%s", setting, error)
 
     def require_unchanged(self, error: StorageUnreachableError) -> None:
-        """Raise `StorageOpenError` if the address that does not answer has changed."""
+        """Raise `StorageOpenError` if the unreachable address has changed."""
         if self.has_changed(error.setting):
             raise StorageOpenError(
                 f"{error.setting} in section [storage] has changed since it last worked, and the"
@@ -67,9 +67,7 @@ class KnownAddresses:
 
     @contextmanager
     def fail_if_changed(self) -> Generator[None]:
-        """Turn `StorageUnreachableError` into `StorageOpenError` during the block, if its address
-        has changed.
-        """
+        """Turn `StorageUnreachableError` into `StorageOpenError` if the address has changed."""
         try:
             yield
         except StorageUnreachableError as error:

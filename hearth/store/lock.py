@@ -1,4 +1,4 @@
-"""The lock on a data directory, which one process holds at a time."""
+"""The exclusive lock on a data directory."""
 
 import fcntl
 import os
@@ -8,14 +8,14 @@ from hearth.core.ports.errors import StorageOpenError
 
 
 class AlreadyRunningError(Exception):
-    """Another process has the data directory."""
+    """Another process has locked the data directory."""
 
 
 def lock_directory(data: Path, name: str = "lock") -> int:
-    """Lock the data directory for this process, and create it if it is missing.
+    """Create the data directory if needed, and lock it until the returned descriptor is closed.
 
-    The lock lasts until the returned descriptor is closed. Raises AlreadyRunning, and Unusable if
-    the file system has no locks. Another `name` makes a lock of its own.
+    Each `name` is a separate lock. Raises `AlreadyRunningError`, or `StorageOpenError` if the file
+    system does not support locks.
     """
     data.mkdir(mode=0o700, parents=True, exist_ok=True)
     path = data / name

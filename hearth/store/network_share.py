@@ -24,7 +24,7 @@ def detect_network_share(path: Path, mounts: Path = MOUNTS) -> str | None:
         # proc(5): the fifth field is the mount point, and the type follows a lone hyphen.
         mounted, _, source = line.partition(" - ")
         point = Path(re.sub(r"\\([0-7]{3})", lambda m: chr(int(m[1], 8)), mounted.split(" ")[4]))
-        # Later mounts cover earlier ones at the same place.
+        # Later mounts shadow earlier ones at the same path.
         if resolved.is_relative_to(point) and len(point.parts) >= longest:
             longest, found = len(point.parts), source.split(" ")[0]
     return found if found in NETWORK_FILESYSTEMS else None

@@ -13,7 +13,7 @@ logger = logging.getLogger(__name__)
 T = TypeVar("T")
 
 RETRY_TIMEOUT_S = 600.0
-"""Time for which a request is retried after its first failure."""
+"""How long to keep retrying after the first failure."""
 
 FIRST_CONTACT_TIMEOUT_S = 5.0
 """The same for a server that has never answered. Most likely, its address is wrong."""
@@ -36,9 +36,9 @@ def _log(text: str) -> None:
 
 
 class Retrier:
-    """Repeats requests to one server after temporary failures, and tells `notify` of each wait.
+    """Retries requests to one server after transient failures, and calls `notify` on each wait.
 
-    Checks that must answer at once pass `enabled=False`.
+    Checks that must fail fast pass `enabled=False`.
     """
 
     def __init__(self, notify: Callable[[str], None] = _log, *, enabled: bool = True) -> None:
@@ -59,7 +59,7 @@ class Retrier:
                 return result
 
     def run_blocking(self, request: Callable[[], T], check: Callable[[], None]) -> T:
-        """Do the same in a thread. `check` is called while it waits, and may raise to stop it."""
+        """Blocking version of `run`. `check` is called while waiting, and may raise to cancel."""
         failures: list[float] = []
         while True:
             try:
@@ -74,7 +74,7 @@ class Retrier:
                 return result
 
     def _wait_s(self, error: ServiceError, failures: list[float]) -> float:
-        """Add a failure to the times of earlier ones. Return the wait, or raise the error."""
+        """Record a failure. Return the retry delay, or raise the error."""
         if not self._enabled or error.kind is not FailureKind.TEMPORARY:
             raise error
         failures.append(now := time.monotonic())

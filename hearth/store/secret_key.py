@@ -1,4 +1,4 @@
-"""The key that seals secrets, such as those of authenticators: a file in the data directory."""
+"""The key file that encrypts stored secrets, such as those of authenticators."""
 
 import os
 import secrets
@@ -14,10 +14,10 @@ KEY_BYTES = 32
 
 
 def load_secret_key(data: Path) -> bytes:
-    """Return the key, and create it at the first start. Only its owner may read the file.
+    """Return the key, creating an owner-only file on first start.
 
-    Raises Unusable if the key of existing data is missing or damaged. A new key could not open what
-    the old one sealed, and the next backup would have the wrong key.
+    Raises `StorageOpenError` if the key for existing data is missing or corrupt. A new key could
+    not decrypt the old secrets, and the next backup would contain the wrong key.
     """
     path = data / "key"
     if not path.exists() and (_had_key(data / "metadata.db") or (data / POSTGRES_ID_FILE).exists()):

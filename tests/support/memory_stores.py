@@ -26,7 +26,7 @@ from hearth.core.messages.models import Message
 from hearth.core.ports.errors import StorageFullError
 
 NONCE_TTL_MS = 600_000
-"""Time for which a nonce finds its message."""
+"""How long a nonce maps to its message."""
 
 
 class _Marks:

@@ -243,7 +243,7 @@ async def _remove_memberships(runtime: Runtime, user_id: int) -> None:
     await runtime.load_users([user_id])
     principal = Principal(kind="bot" if runtime.user(user_id).bot else "user", user_id=user_id)
     for guild_id in await runtime.metadata.user_guild_ids(user_id):
-        with suppress(ApiError):  # Removed meanwhile.
+        with suppress(ApiError):  # Removed in the meantime.
             await dispatch(runtime, OPERATIONS["leave_guild"], principal, {"guild_id": guild_id})
     for each in await runtime.metadata.list_integrations(user_id):
         params = {"guild_id": each.guild_id, "integration_id": each.application_id}

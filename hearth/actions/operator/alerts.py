@@ -106,7 +106,7 @@ async def show_alerts(scope: SystemUserScope) -> None:
 
 @operation(name="list_alerts")
 async def list_alerts(scope: OperatorScope) -> AlertList:
-    """List the alerts, the newest first."""
+    """List the alerts, newest first."""
     await flush_alerts(scope.runtime)
     return AlertList([alert_object(alert) for alert in scope.runtime.alerts.active()])
 
@@ -169,6 +169,6 @@ def publish_alerts(runtime: Runtime, user_id: int, alerts: list[Alert]) -> None:
 
 
 async def _get_operator_ids(runtime: Runtime) -> list[int]:
-    with suppress(ApiError):  # The database is away, so the operators cannot have changed.
+    with suppress(ApiError):  # The database is unavailable, so the operators cannot have changed.
         runtime.alerts.operator_ids = [alert.id for alert in await runtime.metadata.operators()]
     return runtime.alerts.operator_ids

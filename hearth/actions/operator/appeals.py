@@ -26,7 +26,7 @@ class AdminAppealForm(AppealDecision, kw_only=True):
 
 
 class AppealList(Struct):
-    """Appeals, the newest first."""
+    """Appeals, newest first."""
 
     appeals: list[AppealObject]
 

@@ -195,7 +195,7 @@ async def _collect_account_data(runtime: Runtime, user_id: int) -> dict[str, Any
 
 
 async def _collect_claims(runtime: Runtime, user_id: int) -> list[dict[str, Any]]:
-    """Return the imported authors whom a person has claimed or asked for."""
+    """Return the imported authors whom a user has claimed or asked for."""
     metadata = runtime.metadata
     found: list[dict[str, Any]] = []
     for row in [
@@ -220,7 +220,7 @@ async def _collect_claims(runtime: Runtime, user_id: int) -> list[dict[str, Any]
 
 
 async def _collect_deleted_messages(runtime: Runtime, user_id: int) -> list[dict[str, str]]:
-    """Return a person's messages that are kept for an undo. Their content stays hidden."""
+    """Return a user's messages that are kept for an undo. Their content stays hidden."""
     found: list[dict[str, str]] = []
     after = 0
     while page := await runtime.metadata.list_retained_messages_by_author(
@@ -237,7 +237,7 @@ async def _collect_deleted_messages(runtime: Runtime, user_id: int) -> list[dict
 async def _collect_membership(
     runtime: Runtime, guild_id: int, user_id: int
 ) -> dict[str, Any] | None:
-    """Return a person's membership of a guild."""
+    """Return a user's membership of a guild."""
     snapshot = (await runtime.load_aggregate(guild_id)).snapshot
     guild = None if snapshot is None else snapshot.guild
     member = None if snapshot is None else snapshot.members.get(user_id)
@@ -263,7 +263,7 @@ async def _collect_membership(
 
 
 async def _collect_dms(runtime: Runtime, user_id: int) -> list[DmChannelObject]:
-    """Return a person's private channels, also those hidden from their list."""
+    """Return a user's DMs, also those hidden from their list."""
     found: list[DmChannelObject] = []
     for channel_id in await runtime.metadata.dm_channel_ids(user_id):
         snapshot = (await runtime.load_aggregate(channel_id)).snapshot
@@ -275,7 +275,7 @@ async def _collect_dms(runtime: Runtime, user_id: int) -> list[DmChannelObject]:
 
 
 async def _write_images(runtime: Runtime, archive: ZipWriter, user_id: int) -> None:
-    """Write a person's avatars and banners, and the icons of their groups."""
+    """Write a user's avatars and banners, and the icons of their groups."""
     paths = {"avatar": f"avatars/{user_id}", "banner": f"banners/{user_id}"}
     for guild_id in await runtime.metadata.user_guild_ids(user_id):
         for name in ("avatar", "banner"):
@@ -285,7 +285,7 @@ async def _write_images(runtime: Runtime, archive: ZipWriter, user_id: int) -> N
     for name, path in paths.items():
         asset = await runtime.metadata.asset(path)
         if asset is not None:
-            with suppress(BlobNotFoundError):  # Replaced meanwhile.
+            with suppress(BlobNotFoundError):  # Replaced in the meantime.
                 async for chunk in runtime.blobs.read(asset.blob):
                     await archive.write(f"pictures/{name}.{asset.type}", chunk)
 
@@ -347,7 +347,7 @@ async def _write_attachments(
         for message_id in message_ids:
             message = try_decode_message(runtime.log.get(channel_id, message_id))
             if message is None or message.author_id != user_id:
-                continue  # Deleted meanwhile.
+                continue  # Deleted in the meantime.
             missing += await _write_files(runtime, archive, message.attachments)
     for scheduled in await runtime.metadata.scheduled_messages(user_id):
         missing += await _write_files(runtime, archive, scheduled.files)
@@ -375,7 +375,7 @@ async def _write_files(
 async def _collect_channels(
     runtime: Runtime, user_id: int, ids: Sequence[int]
 ) -> list[dict[str, Any]]:
-    """Return channels, with name and guild only where the person can see them."""
+    """Return channels, with name and guild only where the user can see them."""
     found: list[dict[str, Any]] = []
     for channel_id in ids:
         key = await runtime.aggregate_id_of(channel_id)

@@ -42,7 +42,7 @@ async def store_export(runtime: Runtime, id: int) -> bool:
 
 
 async def remove_export(runtime: Runtime, id: int) -> None:
-    """Delete an export. If the bucket is away, `sweep_exports` does so later."""
+    """Delete an export. If the bucket is unavailable, `sweep_exports` does so later."""
     with suppress(FileNotFoundError, NotADirectoryError):
         await asyncio.to_thread(get_export_path(runtime, id).unlink)
     if runtime.exports.bucket is not None:

@@ -93,7 +93,7 @@ async def download_harvest(scope: HumanScope, harvest_id: int) -> FileDownload:
 
 @operation(name="export_user")
 async def export_user(scope: OperatorScope, body: UserSelector) -> CreatedExport:
-    """Write all data of a person or bot to a file. The operator log records it first."""
+    """Write all data of a user or bot to a file. The operator log records it first."""
     runtime = scope.runtime
     folder = get_exports_dir(runtime)
     user = await find_user(runtime, body.user)
@@ -116,7 +116,7 @@ async def export_user(scope: OperatorScope, body: UserSelector) -> CreatedExport
 
 
 async def delete_user_export(runtime: Runtime, user_id: int) -> None:
-    """Remove the file of a deleted person; SQL deletes its row with the account."""
+    """Remove the file of a deleted user; SQL deletes its row with the account."""
     harvest = await runtime.metadata.harvest(user_id)
     if harvest is not None and runtime.settings.data is not None:
         await remove_export(runtime, harvest.id)
@@ -146,7 +146,7 @@ async def _prune(runtime: Runtime, grace_ms: int) -> None:
     if old:
         await runtime.write([], old)
     retained = {export.id for export in known if export not in old and export.status == COMPLETED}
-    with suppress(StorageUnavailableError):  # The bucket itself logs that it is away.
+    with suppress(StorageUnavailableError):  # The bucket itself logs that it is unavailable.
         await sweep_exports(
             runtime, lambda id: id not in retained and created_ms(id) <= now - grace_ms
         )
@@ -156,13 +156,13 @@ async def _prune(runtime: Runtime, grace_ms: int) -> None:
 
 
 async def _mark_failed(runtime: Runtime, export: Harvest | GuildExport) -> None:
-    """Let a person repeat an export whose file is lost, as after a restore or a move."""
+    """Let a user repeat an export whose file is lost, as after a restore or a transfer."""
     if isinstance(export, Harvest):
         last = await runtime.metadata.harvest(export.user_id)
     else:
         last = await runtime.metadata.guild_export(export.guild_id)
     if last == export:
-        with suppress(ConflictError):  # The person or the guild was deleted meanwhile.
+        with suppress(ConflictError):  # The user or the guild was deleted in the meantime.
             await runtime.write([replace(export, status=FAILED)])
 
 
@@ -186,5 +186,5 @@ async def _run_export(runtime: Runtime, harvest: Harvest) -> None:
         try:
             await runtime.write([done])
         except (ConflictError, ApiError):
-            # The person was deleted meanwhile, or the disk is full; the next start tries again.
+            # The user was deleted in the meantime, or the disk is full; the next start tries again.
             await remove_export(runtime, harvest.id)

@@ -11,7 +11,7 @@ from hearth.runtime.scopes import OperatorScope
 class HealthReport(Struct, frozen=True):
     """The server's version and URLs, and the time of the newest stored object.
 
-    `listening` is empty in a cluster, where the owner has no clients. `backup_place` is None if
+    `listening` is empty in a cluster, where the leader has no clients. `backup_place` is None if
     the server makes no backups.
     """
 

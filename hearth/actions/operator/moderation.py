@@ -212,7 +212,7 @@ async def _resolve_member(runtime: Runtime, body: MemberSelector) -> dict[str, i
 
 @operation(name="end_sessions")
 async def end_sessions(scope: OperatorScope, body: EndSessionsForm) -> EndedSessionCount:
-    """End one or all sessions of a person or bot. Their tokens stop working."""
+    """End one or all sessions of a user or bot. Their tokens stop working."""
     user = await find_user(scope.runtime, body.user)
     await log_operator_action(scope, "end_sessions", user.id)
     return EndedSessionCount(await _end_sessions(scope, user.id, body.session))

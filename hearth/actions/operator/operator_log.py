@@ -47,7 +47,7 @@ class AdminMessage(Struct):
 
 
 class AdminMessageList(Struct):
-    """A channel's newest messages, the oldest first. `private` is true for DMs and groups."""
+    """A channel's newest messages, oldest first. `private` is true for DMs and groups."""
 
     private: bool
     messages: list[AdminMessage]
@@ -73,7 +73,7 @@ class OperatorLogItem(Struct):
     summary: str
     refused: bool
     target_name: str | None
-    """The username, if the target is a person or bot."""
+    """The username, if the target is a user or bot."""
 
 
 class OperatorLogPage(Struct):

@@ -18,7 +18,7 @@ from hearth.runtime.scopes import OperatorScope, SystemUserScope
 
 
 class OperatorSummary(Struct):
-    """An operator. `verified` says whether the person has a confirmed e-mail address."""
+    """An operator. `verified` says whether the user has a confirmed email address."""
 
     id: str
     username: str
@@ -78,7 +78,7 @@ async def _request_change(scope: OperatorScope, body: UserSelector, form: SetOpe
 
 @operation(name="set_operator", commits=True)
 async def set_operator(scope: SystemUserScope, body: SetOperatorForm) -> None:
-    """Add or remove an operator, under the lock of the person's aggregate."""
+    """Add or remove an operator, under the lock of the user's aggregate."""
     runtime, user_id = scope.runtime, int(scope.params["user_id"])
     account = await runtime.metadata.account(user_id) or Account(user_id=user_id)
     if account.disabled == DELETED:

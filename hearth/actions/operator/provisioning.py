@@ -189,7 +189,7 @@ async def find_user(runtime: Runtime, text: str) -> User:
 
 
 async def require_existing(runtime: Runtime, user_id: int) -> None:
-    """Refuse a deleted account."""
+    """Reject a deleted account."""
     account = await runtime.metadata.account(user_id)
     if account is not None and account.disabled == DELETED:
         raise ApiError(UNKNOWN_USER)
@@ -241,13 +241,13 @@ async def find_guild(scope: OperatorScope, body: GuildSelector) -> ResolvedId:
 
 @operation(name="create_user")
 async def create_user(scope: OperatorScope, body: AdminUserForm) -> CreatedUser:
-    """Create a person's account. Return its first token."""
+    """Create a user's account. Return its first token."""
     user = await provision_user(scope.runtime, body.username, body.password)
     return CreatedUser(str(user.id), user.username, await issue_token(scope.runtime, user))
 
 
 async def provision_user(runtime: Runtime, username: str, password: str | None) -> User:
-    """Store a new account for a person. Without a password, nobody can log in to it yet."""
+    """Store a new account for a user. Without a password, nobody can log in to it yet."""
     problem = usernames.username_problem(username, by_operator=True)
     if problem is not None:
         raise invalid_form(problem)
@@ -286,7 +286,7 @@ async def create_reset_link(scope: OperatorScope, body: UserSelector) -> Created
 
 @operation(name="create_token")
 async def create_token(scope: OperatorScope, body: UserSelector) -> CreatedToken:
-    """Create another token for a person or bot."""
+    """Create another token for a user or bot."""
     user = await find_user(scope.runtime, body.user)
     await log_operator_action(scope, "create_token", user.id)
     return CreatedToken(await issue_token(scope.runtime, user))

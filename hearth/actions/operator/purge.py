@@ -40,7 +40,7 @@ async def purge_users(runtime: Runtime, user_ids: list[int]) -> None:
         try:
             await dispatch(runtime, OPERATIONS[name], SYSTEM, params, PurgeForm(user_ids))
         except ApiError as exc:
-            if exc.error.status >= 500:  # Otherwise, the channel is gone meanwhile.
+            if exc.error.status >= 500:  # Otherwise, the channel is gone in the meantime.
                 raise
     for guild_id in await metadata.guilds_with_threads_by(user_ids):
         await sweep_threads(runtime, guild_id, [*map(ThreadSweep, user_ids)])
@@ -79,7 +79,7 @@ async def _find_erased(runtime: Runtime, namespace: int, user_ids: list[int]) ->
 
 @operation(name="delete_messages_of")
 async def delete_messages_of(scope: ChannelScope, body: PurgeForm) -> None:
-    """Delete the messages of users in a private channel, a page at a time."""
+    """Delete the messages of users in a DM, a page at a time."""
     await _delete_messages(scope, scope.channel.id, {*body.user_ids})
 
 

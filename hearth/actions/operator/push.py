@@ -18,7 +18,7 @@ class DeviceReport(Struct, gc=False, kw_only=True):
 
 
 class PushReport(Struct, gc=False, kw_only=True):
-    """The contact that push services get, and the result for each device of a person."""
+    """The contact that push services get, and the result for each device of a user."""
 
     contact: str | None
     devices: list[DeviceReport]
@@ -26,7 +26,7 @@ class PushReport(Struct, gc=False, kw_only=True):
 
 @operation(name="report_push")
 async def report_push(scope: OperatorScope, body: UserSelector) -> PushReport:
-    """Send a test notification to each device of a person, and return the results."""
+    """Send a test notification to each device of a user, and return the results."""
     runtime = scope.runtime
     user = await find_user(runtime, body.user)
     # Read before the test, which forgets devices that are gone.

@@ -67,7 +67,7 @@ def _describe_change(name: str, value: Any) -> str:
 
 @operation(name="show_server_settings")
 async def show_server_settings(scope: OperatorScope) -> SettingList:
-    """Return the settings of the console, without their secrets."""
+    """Return the console settings, without their secrets."""
     return _require_settings(scope).show()
 
 

@@ -66,7 +66,7 @@ class PageForm(Struct):
 
 
 class AccountSummary(Struct):
-    """A person or bot in a list."""
+    """A user or bot in a list."""
 
     id: str
     username: str
@@ -75,7 +75,7 @@ class AccountSummary(Struct):
 
 
 class AdminUserList(Struct):
-    """People, by ID."""
+    """Users, by ID."""
 
     users: list[AccountSummary]
 
@@ -101,9 +101,9 @@ class MembershipSummary(Struct):
 
 
 class AccountDetails(AccountSummary):
-    """A person or bot in detail. `mfa` says whether they have a second factor.
+    """A user or bot in detail. `mfa` says whether they have a second factor.
 
-    `verified` says whether the person has confirmed the e-mail address.
+    `verified` says whether the user has confirmed the email address.
     """
 
     global_name: str | None
@@ -129,7 +129,7 @@ class SessionSummary(Struct):
 
 
 class AdminSessionList(Struct):
-    """A user's tokens, the oldest first."""
+    """A user's tokens, oldest first."""
 
     sessions: list[SessionSummary]
 
@@ -214,10 +214,11 @@ class ServerStats(Struct):
 
 @operation(name="list_users")
 async def list_users(scope: OperatorScope, body: PageForm) -> AdminUserList:
-    """List people, by ID."""
+    """List users, by ID."""
     found = await scope.runtime.metadata.accounts_after(body.after, body.limit, bots=False)
     return AdminUserList(
-        [AccountSummary(str(each.id), each.username, ACCOUNT_STATES[each.disabled], _created_at(each.id))
+        [AccountSummary(str(each.id), each.username, ACCOUNT_STATES[each.disabled],
+                        _created_at(each.id))
          for each in found]
     )  # fmt: skip
 
@@ -236,7 +237,7 @@ async def list_bots(scope: OperatorScope, body: PageForm) -> AdminBotList:
 
 @operation(name="show_account")
 async def show_account(scope: OperatorScope, body: UserSelector) -> AccountDetails:
-    """Show a person or bot with their guilds and number of sessions."""
+    """Show a user or bot with their guilds and number of sessions."""
     runtime = scope.runtime
     metadata = runtime.metadata
     user = await find_user(runtime, body.user)
@@ -270,7 +271,7 @@ async def show_account(scope: OperatorScope, body: UserSelector) -> AccountDetai
 
 @operation(name="list_sessions")
 async def list_sessions(scope: OperatorScope, body: UserSelector) -> AdminSessionList:
-    """List the sessions of a person or bot."""
+    """List the sessions of a user or bot."""
     runtime = scope.runtime
     user = await find_user(runtime, body.user)
     uses = await runtime.metadata.token_uses(user.id)

@@ -13,7 +13,7 @@ def alert() -> None:
 @alert.command("list")
 @admin_command
 def list_alerts(operator: AdminClient) -> None:
-    """List the alerts, the newest first."""
+    """List the alerts, newest first."""
     value = operator.call("list_alerts")
     lines = (f"{a['key']} since {a['since']}\n{a['text']}\n{a['remedy']}" for a in value["alerts"])
     operator.show_list(value, lines)

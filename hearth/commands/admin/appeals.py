@@ -1,4 +1,4 @@
-"""`hearth admin appeal`: appeals by people who were banned from a guild."""
+"""`hearth admin appeal`: appeals by users who were banned from a guild."""
 
 from collections.abc import Iterator
 from typing import Any
@@ -22,7 +22,7 @@ def appeal() -> None:
 def list_appeals(
     operator: AdminClient, guild_name: str | None, decided: bool, before: int | None, limit: int
 ) -> None:
-    """List the open appeals of all guilds, the newest first."""
+    """List the open appeals of all guilds, newest first."""
     body = {"guild": guild_name, "decided": decided, "before": before, "limit": limit}
     value = operator.call("list_appeals_as_operator", body)
     operator.show_list(
@@ -54,7 +54,7 @@ def accept_appeal(operator: AdminClient, appeal_id: int, answer: str) -> None:
 @click.option("--answer", default="", help="Message to the banned user.")
 @admin_command
 def deny_appeal(operator: AdminClient, appeal_id: int, answer: str) -> None:
-    """Deny an appeal. The person can appeal again after 30 days."""
+    """Deny an appeal. The user can appeal again after 30 days."""
     body = {"appeal": appeal_id, "state": "denied", "answer": answer}
     value = operator.call("decide_appeal_as_operator", body)
     operator.show(value, f"{value['user']['username']} stays banned from {value['guild_name']}.")

@@ -1,4 +1,4 @@
-"""`hearth admin author`: the authors of imported guilds, and people who object to an import."""
+"""`hearth admin author`: the authors of imported guilds, and users who object to an import."""
 
 from collections.abc import Iterator
 from typing import Any

@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 )
 @admin_command
 def backup(operator: AdminClient, directory: Path, previous: Path | None) -> None:
-    """Copy all data to a new directory. The server can run meanwhile."""
+    """Copy all data to a new directory. The server can run in the meantime."""
     # A running server makes the backup, and has a different working directory.
     body = {"directory": os.path.abspath(directory)}
     if previous is not None:
@@ -109,8 +109,9 @@ def print_restore_result(
     counts, target = result.counts, config.server.data
     value = {"data": str(target), **msgspec.to_builtins(result)}
     lines = [
-        f"{target} contains {pluralize(counts.messages, 'message')}, {pluralize(counts.users, 'user')}"
-        f" and {pluralize(counts.blobs - len(result.left_out), 'file')}.",
+        f"{target} contains {pluralize(counts.messages, 'message')},"
+        f" {pluralize(counts.users, 'user')} and"
+        f" {pluralize(counts.blobs - len(result.left_out), 'file')}.",
         *(f"File {each} is damaged or missing in the backup." for each in result.left_out),
         *(f"File {each} was lost before the backup was made." for each in result.lost),
         *_describe_file_location(config, result.bucket),

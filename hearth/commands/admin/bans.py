@@ -42,7 +42,7 @@ def list_bans(operator: AdminClient, guild_name: str, after: int, limit: int) ->
 def add_ban(
     operator: AdminClient, guild_name: str, user_name: str, reason: str | None, seconds: int
 ) -> None:
-    """Ban a user from a guild, also if they are not a member."""
+    """Ban a user from a guild, even if they are not a member."""
     body = {"guild": guild_name, "user": user_name, "reason": reason}
     value = operator.call("add_ban", {**body, "delete_message_seconds": seconds})
     operator.show(value, f"{user_name} is banned from {guild_name}.")

@@ -73,12 +73,12 @@ def get_local_hosts() -> list[str]:
 
 
 def _is_valid_host(name: str) -> bool:
-    # Browsers refuse a name such as web.1, but containers have them, and programs accept them.
+    # Browsers reject a name such as web.1, but containers have them, and programs accept them.
     return parse_ip(name) is not None or has_labels(name.removeprefix("*."))
 
 
 def _write_certificate(folder: Path, names: list[str]) -> bool:
-    """Write the files, replacing older ones. Return whether the authority is new."""
+    """Write the files, replacing older ones. Return whether the CA is new."""
     # Other commands do not need these modules.
     from hearth.net.tls.certificate import CertificateError
     from hearth.net.tls.local_ca import LocalCa

@@ -16,7 +16,7 @@ from hearth.commands.formatting import format_size, pluralize
 @click.option("--json", "as_json", is_flag=True, help="Print JSON, for scripts.")
 @click.pass_context
 def admin(context: click.Context, config: Path | None, data: str | None, as_json: bool) -> None:
-    """Manage people, guilds and bots, and check the data."""
+    """Manage users, guilds and bots, and check the data."""
     context.obj = AdminClient(config, data, as_json)
 
 
@@ -61,7 +61,7 @@ def messages(operator: AdminClient, channel: int, limit: int) -> None:
 @click.option("--limit", type=int, default=50, help="Number of entries.")
 @admin_command
 def log(operator: AdminClient, limit: int) -> None:
-    """Print what operators have read and changed, the newest first."""
+    """Print what operators have read and changed, newest first."""
     value = operator.call("read_operator_log", {"limit": limit})
     operator.show_list(value, [_format_log_entry(entry) for entry in value["entries"]])
 
@@ -130,7 +130,7 @@ def check(operator: AdminClient) -> None:
 )
 @admin_command
 def compact(operator: AdminClient, delete_snapshot: bool) -> None:
-    """Remove deleted text from the data files. The server can run meanwhile."""
+    """Remove deleted text from the data files. The server can run in the meantime."""
     value = operator.call("compact_storage", {"delete_snapshot": delete_snapshot})
     sizes = f"{format_size(value['before_bytes'])} before, {format_size(value['after_bytes'])} now"
     failures = [f"Not compacted: {failure}" for failure in value["failures"]]

@@ -48,7 +48,7 @@ def create_guild(operator: AdminClient, name: str, owner: str) -> None:
 @click.argument("user_name", metavar="USER")
 @admin_command
 def join_guild(operator: AdminClient, guild_name: str, user_name: str) -> None:
-    """Add a person or bot to a guild."""
+    """Add a user or bot to a guild."""
     guild_id = operator.resolve_guild(guild_name)
     operator.call("join_guild", {"user": user_name}, guild_id=guild_id)
     operator.show({}, f"{user_name} is a member of {guild_name}.")
@@ -116,7 +116,8 @@ def measure_guilds(operator: AdminClient, name: str | None) -> None:
         value,
         (
             f"{g['id']} {g['name']}: {pluralize(g['messages'], 'message')}"
-            f" ({format_size(g['message_bytes'])}), {pluralize(g['files'], 'file')} ({format_size(g['file_bytes'])})"
+            f" ({format_size(g['message_bytes'])}), {pluralize(g['files'], 'file')}"
+            f" ({format_size(g['file_bytes'])})"
             for g in value["guilds"]
         ),
     )

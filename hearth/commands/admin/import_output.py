@@ -62,7 +62,8 @@ def format_check(run: dict[str, Any]) -> list[str]:
         lines.append("An earlier import created this community. Only new things are added.")
     needed, free = check["needed_bytes"], check["free_bytes"]
     lines.append(
-        f"The import takes about {_format_duration(check['duration_s'])} and {format_size(needed)} of disk."
+        f"The import takes about {_format_duration(check['duration_s'])} and {format_size(needed)}"
+        " of disk."
     )
     if free is not None:
         short = " That is too little: the import will stop halfway." if free < needed else ""

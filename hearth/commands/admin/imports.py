@@ -73,7 +73,7 @@ def check(
     if path is None:
         body |= {"kind": "discord", "token": _read_token(), "address": address}
     else:
-        body |= {"kind": "dce", "path": str(path.resolve())}  # The server recognises the kind.
+        body |= {"kind": "dce", "path": str(path.resolve())}  # The server recognizes the kind.
     with ensure_server(operator):
         run = _watch(operator, operator.call("check_import", body))
     _print_result(operator, run)
@@ -132,7 +132,7 @@ def finish(operator: AdminClient, import_id: int, new_token: bool, detach: bool)
 @yes_option
 @admin_command
 def undo(operator: AdminClient, import_id: int, yes: bool) -> None:
-    """Delete an imported community, with everything that people have added since."""
+    """Delete an imported community, with everything that users have added since."""
     with ensure_server(operator):
         name = operator.call("show_import", {"id": import_id})["name"]
         since = operator.call("preview_import_undo", {"id": import_id})
@@ -177,7 +177,7 @@ def report(operator: AdminClient, import_id: int) -> None:
 @imports.command("list")
 @admin_command
 def list_imports(operator: AdminClient) -> None:
-    """List all imports, the newest first."""
+    """List all imports, newest first."""
     value = operator.call("list_imports")
     lines = (
         f"{each['id']} {each['state']} {each['percent']}% {each['kind']} {each['name']}"

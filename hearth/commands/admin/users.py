@@ -78,7 +78,7 @@ def _read_password() -> str:
 @click.argument("name", metavar="USER")
 @admin_command
 def create_token(operator: AdminClient, name: str) -> None:
-    """Create another token for a person or bot, and print it."""
+    """Create another token for a user or bot, and print it."""
     created = operator.call("create_token", {"user": name})
     operator.show(created, created["token"])
 
@@ -139,7 +139,7 @@ def enable_user(operator: AdminClient, name: str) -> None:
 @yes_option
 @admin_command
 def delete_user(operator: AdminClient, name: str, purge: bool, yes: bool) -> None:
-    """Delete a person and their bots, or a bot, permanently."""
+    """Delete a user and their bots, or a bot, permanently."""
     messages = " and all their messages" if purge else ""
     confirm(f"Delete {name}{messages} permanently?", yes)
     operator.call("delete_user", {"user": name, "purge": purge})
@@ -160,7 +160,7 @@ def export_user(operator: AdminClient, name: str, file: Path) -> None:
 @pagination_options
 @admin_command
 def list_users(operator: AdminClient, after: int, limit: int) -> None:
-    """List people, by ID."""
+    """List users, by ID."""
     value = operator.call("list_users", {"after": after, "limit": limit})
     operator.show_list(value, (f"{u['id']} {u['username']} {u['state']}" for u in value["users"]))
 

@@ -93,7 +93,7 @@ def _report_config_mismatch(active: str | None, configured: str | None) -> Findi
 def evaluate_backups(
     settings: BackupsConfig, records: Sequence[BackupRecord], wall: float
 ) -> list[Finding]:
-    """Judge the age of the newest backup and of the newest test."""
+    """Evaluate the age of the newest backup and of the newest test."""
     if not records:
         return [Finding(_SUBJECT, "trouble", f"{settings.place} has no backup yet.", _RUN_HINT)]
     newest = records[-1]

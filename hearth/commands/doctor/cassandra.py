@@ -19,7 +19,7 @@ MAX_LATENCY_MS = 20.0
 
 
 def check_messages(address: str | None, known_id: str) -> list[Finding]:
-    """Check the keyspace of the setting `messages`. `known_id` is the ID of the data directory."""
+    """Check the keyspace of the `messages` setting. `known_id` is the ID of the data directory."""
     if address is None:
         return [Finding("place", "ok", "Messages are in the data directory, not in Cassandra.")]
     try:
@@ -53,7 +53,10 @@ def _check_keyspace(connection: "CassandraConnection", known_id: str) -> list[Fi
     started_at = time.perf_counter()
     [(version,)] = connection.all(text)
     elapsed_ms = (time.perf_counter() - started_at) * 1000
-    summary = f"Hearth reaches Cassandra {version} on {connection.location.hosts[0]} ({elapsed_ms:.1f} ms)."
+    summary = (
+        f"Hearth reaches Cassandra {version} on {connection.location.hosts[0]} ({elapsed_ms:.1f}"
+        " ms)."
+    )
     remedy = (
         "Use nodes near this machine: each message waits for them."
         if elapsed_ms > MAX_LATENCY_MS

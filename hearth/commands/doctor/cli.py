@@ -80,7 +80,7 @@ def voice(config: Path | None, data: str | None, as_json: bool) -> None:
 @click.option("--data", help="Data directory of the server. Default: ./data.")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON, for scripts.")
 def push(user: str, config: Path | None, data: str | None, as_json: bool) -> None:
-    """Send a test notification to the devices of a person. Exits with 1 if something is wrong."""
+    """Send a test notification to the devices of a user. Exits with 1 if something is wrong."""
     from hearth.commands.doctor import push
 
     settings = load_config(config, data)

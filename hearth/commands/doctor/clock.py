@@ -5,7 +5,7 @@ import ctypes
 from hearth.commands.doctor.findings import Finding
 
 _TIME_ERROR = 5
-"""The return value of adjtimex(2) if the clock is not synchronised."""
+"""The return value of adjtimex(2) if the clock is not synchronized."""
 
 
 def check_clock(newest_ms: int | None, now_ms: int, synchronized: bool | None) -> list[Finding]:

@@ -124,7 +124,7 @@ def evaluate_cluster(status: ClusterStatus, expected: tuple[str, ...]) -> list[F
 
 
 def _check_jobs(status: ClusterStatus) -> list[Finding]:
-    """Name the nodes that decline jobs because their settings differ from the owner's."""
+    """Report the nodes that decline jobs because their settings differ from the leader's."""
     rules = {node: node.work.rules for node in status.nodes if node.work and node.work.rules}
     leader = next((rule for rule in rules if rule.address == status.owner), None)
     if leader is None:
@@ -185,7 +185,7 @@ def _check_connections(status: ClusterStatus) -> list[Finding]:
 
 
 def _check_roles(status: ClusterStatus) -> list[Finding]:
-    """Name the roles that too few running nodes have."""
+    """Report the roles that too few running nodes have."""
     works = [node.work for node in status.nodes if node.work is not None]
     findings: list[Finding] = []
     for role, effect in _MISSING_ROLE_EFFECTS.items() if len(works) == len(status.nodes) else ():
@@ -203,7 +203,7 @@ def _check_roles(status: ClusterStatus) -> list[Finding]:
 
 
 def _check_eligibility(status: ClusterStatus) -> list[Finding]:
-    """Name the nodes that run, but could not be the owner."""
+    """Report the nodes that run, but could not be the leader."""
     findings: list[Finding] = []
     if status.fault and not status.copy and not status.database:
         serves = status.address == status.owner

@@ -28,7 +28,7 @@ ORDER BY relname LIMIT 5
 
 
 def check_database(address: str | None) -> list[Finding]:
-    """Check the PostgreSQL database of the setting `metadata`."""
+    """Check the PostgreSQL database of the `metadata` setting."""
     if address is None:
         text = "The metadata are in a file of the data directory. No database server is used."
         return [Finding("database", "ok", text)]

@@ -137,8 +137,8 @@ def _check_cors(location: BucketLocation, url: str, page: str | None) -> Finding
     text = f"{location.name} takes no uploads from browsers at {pages}. They send files to Hearth."
     remedy = (
         "Add this CORS rule to the bucket. The command replaces all of its rules:"
-        f" aws s3api put-bucket-cors --endpoint-url {location.endpoints[0]} --bucket {location.bucket}"
-        f" --cors-configuration '{json.dumps({'CORSRules': [rule]})}'"
+        f" aws s3api put-bucket-cors --endpoint-url {location.endpoints[0]} --bucket"
+        f" {location.bucket} --cors-configuration '{json.dumps({'CORSRules': [rule]})}'"
     )
     # Without public_url, the bucket may have a rule for an address that is not known here.
     return Finding("cors", "warning" if page is None else "trouble", text, remedy)

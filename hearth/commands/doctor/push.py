@@ -51,7 +51,7 @@ def check_account(config: Config) -> list[Finding]:
 
 
 def check_devices(user: str, devices: list[dict[str, Any]]) -> list[Finding]:
-    """Report the test notification to each device of a person."""
+    """Report the test notification to each device of a user."""
     if not devices:
         text = f"{user} has no device that gets notifications from a push service."
         remedy = (

@@ -54,7 +54,7 @@ changes nothing, sends no email or notification, and reveals no secret. Every fi
 """
 
 _USES_STORED_SETTINGS = {"operators", "mail", "push", "voice", "backups", "versions"}
-"""The checks that need the settings of the console."""
+"""The checks that need the console settings."""
 
 
 def check_all(config: Config, timeout_s: float) -> list[tuple[str, Finding]]:

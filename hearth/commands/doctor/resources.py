@@ -39,7 +39,7 @@ def check_disk(config: Config) -> list[Finding]:
 
 
 def evaluate_disk(data: Path, disk: os.statvfs_result, reserve_bytes: int) -> list[Finding]:
-    """Judge the space that is left on a disk."""
+    """Evaluate the space that is left on a disk."""
     free, total = disk.f_bavail * disk.f_frsize, disk.f_blocks * disk.f_frsize
     text = f"{format_size(free)} of {format_size(total)} are free for {data}."
     remedy = "Free space or enlarge the disk. `hearth admin stats` shows what uses the space."
@@ -77,7 +77,7 @@ def check_memory(config: Config) -> list[Finding]:
 
 
 def evaluate_memory(root: Path, pid: int) -> list[Finding]:
-    """Judge the memory of a process, by the files in `proc` and `sys` below `root`."""
+    """Evaluate the memory of a process, by the files in `proc` and `sys` below `root`."""
     machine = _read_counters(root / "proc/meminfo")
     if "MemAvailable" not in machine:
         text = "This system does not report how much memory is available."

@@ -24,7 +24,7 @@ T = TypeVar("T")
 
 
 class ServerQueryError(Exception):
-    """The server runs, but refuses a call. `check_server` reports this for all checks."""
+    """The server runs, but rejects a call. `check_server` reports this for all checks."""
 
 
 def query_server(config: Config, operation: str) -> dict[str, Any] | None:
@@ -84,7 +84,7 @@ def check_alerts(config: Config) -> list[Finding]:
 
 
 def check_operators(config: Config) -> list[Finding]:
-    """Check that somebody gets the alerts."""
+    """Check that someone gets the alerts."""
     report = query_server(config, "list_operators")
     if report is not None:
         active = [operator for operator in report["operators"] if operator["state"] == "active"]

@@ -27,7 +27,7 @@ _SUBJECT = "certificate"
 
 
 def check_tls(config: Config) -> list[Finding]:
-    """Check that people get a valid certificate, now and after its renewal."""
+    """Check that users get a valid certificate, now and after its renewal."""
     if config.tls.names:
         return _check_issued(config, time.time())
     findings = check_certificate(config, time.time())

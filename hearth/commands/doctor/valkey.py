@@ -7,7 +7,7 @@ from hearth.store.cache.url import ValkeyHost, ValkeyOptions, parse_valkey_url
 
 
 async def check_counters(address: str | None) -> list[Finding]:
-    """Check each host of the setting `counters`, and write to the primary."""
+    """Check each host of the `counters` setting, and write to the primary."""
     if address is None:
         return [Finding("place", "ok", "Counters are in memory only, so a restart resets them.")]
     findings: list[Finding] = []

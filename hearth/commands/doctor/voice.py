@@ -71,7 +71,7 @@ def check_ports(config: Config, routes: Sequence[MediaRoute]) -> list[Finding]:
 
 
 def check_addresses(config: Config, routes: Sequence[MediaRoute]) -> list[Finding]:
-    """Check that people outside of this machine can reach the addresses of the media server."""
+    """Check that users outside of this machine can reach the addresses of the media server."""
     hosts = list(dict.fromkeys(route.host for route in routes))
     known = [each for host in hosts if (each := parse_ip(host)) is not None]
     listed = ", ".join(hosts)

@@ -56,8 +56,8 @@ def copy(to: str, config: Path | None, data: str | None, without_damaged: bool) 
         current = DISK if known is None else known.place
         if transfer is not None and ((current := transfer.other(to)) is None or not is_stopped):
             raise click.ClickException(
-                f"The files are moving from {transfer.source} to {transfer.target}. The running server"
-                " finishes this by itself, and then logs: files moved."
+                f"The files are moving from {transfer.source} to {transfer.target}. The running"
+                " server finishes this by itself, and then logs: files moved."
             )
         if to != current:
             stack.callback(os.close, descriptor := lock_backend(folder, current))
@@ -76,7 +76,7 @@ def copy(to: str, config: Path | None, data: str | None, without_damaged: bool) 
 
 
 def _validate_backend(to: str) -> None:
-    """Exit if `to` is no valid place."""
+    """Exit if `to` is not a valid backend."""
     keys = {"storage.s3_key_id": "x", "storage.s3_secret": "x"}
     try:
         load(None, {}, {"storage.files": to, **keys})
@@ -104,8 +104,8 @@ async def _copy(config: Config, current: str, to: str) -> "FileCopyResult":
 def _print_result(result: "FileCopyResult", current: str, to: str, without_damaged: bool) -> None:
     """Print what was copied. Exit if a file is damaged."""
     click.echo(
-        f"{pluralize(result.files, 'file')} ({format_size(result.bytes)}) in {to} compared with the hashes."
-        f" Copied now: {result.new}."
+        f"{pluralize(result.files, 'file')} ({format_size(result.bytes)}) in {to} compared with the"
+        f" hashes. Copied now: {result.new}."
     )
     for name in result.damaged:
         click.echo(f"File {name} is damaged in {current} and was not copied.")
@@ -145,7 +145,7 @@ async def _prepare(config: Config, current: str, to: str) -> str:
 
 
 async def _finish(config: Config, to: str) -> None:
-    """Remember the new place, so that the next start expects it in the settings."""
+    """Remember the new backend, so that the next start expects it in the settings."""
     from hearth.server.storage.files import get_bucket_location
     from hearth.store.files.bucket import S3Bucket
     from hearth.store.files.bucket_claim import (

@@ -93,7 +93,7 @@ def copy(to: str, config: Path | None, data: str | None) -> None:
 
 
 def _validate_backend(to: str) -> None:
-    """Exit if `to` is no valid address."""
+    """Exit if `to` is not a valid address."""
     try:
         load(None, {}, {"storage.messages": to})
     except ConfigError as error:

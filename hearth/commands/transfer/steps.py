@@ -1,4 +1,4 @@
-"""The steps of `hearth move`: prepare the new places, copy, and compare."""
+"""The steps of `hearth move`: prepare the new backends, copy, and compare."""
 
 import asyncio
 import hashlib
@@ -97,7 +97,7 @@ class StorageTransfer:
         """Copy messages and files while the server runs.
 
         Raises `StorageOpenError`, `StorageFullError`, and `StorageUnavailableError` if a server
-        does not answer.
+        does not respond.
         """
         self._prepare()
         if "messages" in self._parts:
@@ -132,7 +132,7 @@ class StorageTransfer:
         return found
 
     def _prepare(self) -> None:
-        """Compare the settings with the data, and claim the new places."""
+        """Compare the settings with the data, and claim the new backends."""
         now = self._source
         require_intact(self._data, uses_postgres=now.metadata is not None)
         if bool(read_keyspace_id(self._data)) is (now.messages is None):

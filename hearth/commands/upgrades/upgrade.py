@@ -59,7 +59,7 @@ def upgrade(file: Path, config: Path | None, data: str | None) -> None:
 
 
 def _verify(config: Config, file: Path, content: Path) -> None:
-    """Exit unless the signature beside `file` is valid for `content`."""
+    """Exit unless the signature next to `file` is valid for `content`."""
     from hearth.server.upgrades.installation import release_key
     from hearth.store.upgrades.signature import SignatureError, verify_signature
 
@@ -99,7 +99,7 @@ def _check_version(file: Path, candidate: Path) -> str:
 
 
 def _preflight(candidate: Path, config: Config, settings_file: Path | None) -> None:
-    """Exit if the new program refuses the settings, or has no room for its snapshot."""
+    """Exit if the new program rejects the settings, or has no room for its snapshot."""
     from hearth.commands.file_ownership import preserve_ownership
     from hearth.server.workers.reexec import DRY_RUN_ENV
 

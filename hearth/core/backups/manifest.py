@@ -5,7 +5,7 @@ from typing import Protocol
 from msgspec import Struct
 
 BACKUP_FORMAT = 1
-"""Format of a backup. A restore refuses others."""
+"""Format of a backup. A restore rejects others."""
 
 MANIFEST_FILE, CHECKSUM_FILE = "manifest.json", "manifest.sha256"
 """The file that describes a backup, and its SHA-256 in the format of `sha256sum`."""
@@ -76,5 +76,5 @@ class BackupWriter(Protocol):
         ...
 
     async def close(self) -> None:
-        """Stop a running backup and delete it. May be called again."""
+        """Stop a running backup and delete it. Idempotent."""
         ...

@@ -53,5 +53,5 @@ class BackupSchedule(Protocol):
         ...
 
     async def close(self) -> None:
-        """Stop a running backup, without an alert. May be called again."""
+        """Stop a running backup, without an alert. Idempotent."""
         ...

@@ -1,4 +1,4 @@
-"""Reasons why a backup destination needs an explicit takeover, each with its remedy."""
+"""Reasons why a backup destination needs an explicit failover, each with its remedy."""
 
 from typing import Literal
 
@@ -11,9 +11,9 @@ TAKEOVER_REMEDIES: dict[TakeoverReason, str] = {
     "owner_missing": f"If the backups there are those of this server, run: {_COMMAND}",
     "backups_missing": f"Check that the disk is mounted. To start anew there, run: {_COMMAND}",
 }
-"""Do not reword these: stored alerts are matched by this text to show the takeover button."""
+"""Do not reword these: stored alerts are matched by this text to show the failover button."""
 
 
 def get_takeover_reason(remedy: str) -> TakeoverReason | None:
-    """Return the reason that belongs to a remedy, or None if a takeover would not help."""
+    """Return the reason that belongs to a remedy, or None if a failover would not help."""
     return next((reason for reason, text in TAKEOVER_REMEDIES.items() if text == remedy), None)

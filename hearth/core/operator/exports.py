@@ -1,4 +1,4 @@
-"""Exports of a person's own data (discord-userdoccers, "Harvest"), and of whole guilds."""
+"""Exports of a user's own data (discord-userdoccers, "Harvest"), and of whole guilds."""
 
 import math
 from typing import Annotated, Literal
@@ -17,7 +17,7 @@ EXPORT_TTL_MS = 7 * 24 * 3_600_000
 
 @wire_name("Harvest")
 class Harvest(Struct, frozen=True, gc=False, kw_only=True):
-    """The last export that a person requested. `id` is the name of its file."""
+    """The last export that a user requested. `id` is the name of its file."""
 
     user_id: int
     id: int

@@ -1,4 +1,4 @@
-"""The state of the server as the console shows it: settings, figures, backups and tasks."""
+"""The state of the server as the console shows it: settings, statistics, backups and tasks."""
 
 from datetime import datetime
 from typing import Annotated, Any, Literal
@@ -14,7 +14,7 @@ from hearth.core.wire_names import wire_name
 
 @wire_name("StoredSettings")
 class StoredSettings(Struct, frozen=True, gc=False, kw_only=True):
-    """The one row with all settings of the console. `content` is a sealed JSON object."""
+    """The one row with all console settings. `content` is a sealed JSON object."""
 
     id: int
     revision: int
@@ -39,7 +39,7 @@ class SettingInfo(Struct, kw_only=True):
 
 
 class SettingList(Struct):
-    """The settings of the console, by `section.key`."""
+    """The console settings, by `section.key`."""
 
     settings: dict[str, SettingInfo]
 
@@ -90,7 +90,7 @@ class MaintenanceTask(Struct, kw_only=True):
 
 
 class BackupsState(Struct, kw_only=True):
-    """The scheduled backups. `kept` are those that the last run found at the place."""
+    """The scheduled backups. `kept` are those that the last run found at the destination."""
 
     place: str | None = None
     running: bool = False

@@ -43,7 +43,7 @@ class AccountListRow(Struct, frozen=True, gc=False):
 
 
 class OperatorListRow(Struct, frozen=True, gc=False):
-    """An operator in a list. `verified` says whether the e-mail address is confirmed."""
+    """An operator in a list. `verified` says whether the email address is confirmed."""
 
     id: int
     username: str
@@ -71,7 +71,7 @@ class OperatorStore(Protocol):
         ...
 
     async def accounts_after(self, after: int, limit: int, *, bots: bool) -> list[AccountListRow]:
-        """Return up to `limit` people, or bots, with IDs above `after`, by ID."""
+        """Return up to `limit` users, or bots, with IDs above `after`, by ID."""
         ...
 
     async def guilds_after(self, after: int, limit: int) -> list[GuildListRow]:
@@ -100,7 +100,7 @@ AccountFilter = Literal["all", "operators", "disabled", "deleted"]
 
 
 class AccountSearch(Struct, frozen=True, kw_only=True):
-    """People or bots with IDs below `before`, whose username or display name contains `text`.
+    """Users or bots with IDs below `before`, whose username or display name contains `text`.
 
     With `id`, only this account can be found.
     """
@@ -137,33 +137,33 @@ class ConsoleStore(Protocol):
     """Server-wide searches. Imported authors do not count as accounts."""
 
     async def find_accounts(self, search: AccountSearch, limit: int) -> list[AccountSearchRow]:
-        """Return up to `limit` accounts, the newest first."""
+        """Return up to `limit` accounts, newest first."""
         ...
 
     async def find_guilds(
         self, text: str, skip: int, limit: int, by_size: bool
     ) -> list[GuildListRow]:
-        """Return guilds whose name contains `text`: the newest first, or the most bytes first."""
+        """Return guilds whose name contains `text`: newest first, or the most bytes first."""
         ...
 
     async def find_invites(
         self, text: str, guild_id: int | None, skip: int, limit: int, now_ms: int
     ) -> list[InviteSearchRow]:
-        """Return usable invites whose code or guild's name contains `text`, the newest first."""
+        """Return usable invites whose code or guild's name contains `text`, newest first."""
         ...
 
     async def find_operator_entries(
         self, text: str, user_id: int | None, before: int, limit: int
     ) -> list[OperatorLogEntry]:
-        """Return entries that contain `text`, or that are by or about a user, the newest first."""
+        """Return entries that contain `text`, or that are by or about a user, newest first."""
         ...
 
     async def operator_entries_by(self, person_id: int) -> list[OperatorLogEntry]:
-        """Return the entries of a person's calls in the console, the newest first."""
+        """Return the entries of a user's calls in the console, newest first."""
         ...
 
     async def console_resets(self, user_id: int, limit: int) -> list[OperatorLogEntry]:
-        """Return the entries of password links from the console for a user, the newest first."""
+        """Return the entries of password links from the console for a user, newest first."""
         ...
 
 
@@ -174,11 +174,11 @@ class MaintenanceStore(Protocol):
     """Queries for the stored settings and statistics."""
 
     async def stored_settings(self) -> StoredSettings | None:
-        """Return the settings of the console, or None if none were ever changed."""
+        """Return the console settings, or None if none were ever changed."""
         ...
 
     async def statistics_samples(self) -> list[StatisticsSample]:
-        """Return all stored figures. They are a few hundred rows."""
+        """Return all stored statistics. They are a few hundred rows."""
         ...
 
 
@@ -192,7 +192,7 @@ class ServerSettings(Protocol):
     async def change(self, values: Mapping[str, Any]) -> None:
         """Store all values or none, and apply them in every process. None resets a setting.
 
-        Raises `Refused` with the reason for each invalid value.
+        Raises `ApiError` with the reason for each invalid value.
         """
         ...
 

@@ -117,7 +117,7 @@ class _Response(NamedTuple):
             raise AcmeError("its response is not ACME") from None
 
     def raise_for_status(self) -> None:
-        """Raise AcmeFailed if this is an error."""
+        """Raise `AcmeError` if this is an error."""
         if self.status < 300:
             return
         try:
@@ -133,7 +133,7 @@ class _Response(NamedTuple):
 
 
 class AcmeClient:
-    """One account at one authority. All methods raise AcmeFailed and the errors of aiohttp."""
+    """One account at one CA. All methods raise `AcmeError` and the errors of aiohttp."""
 
     def __init__(
         self, http: aiohttp.ClientSession, directory: str, key: x509_util.PrivateKey
@@ -200,7 +200,7 @@ class AcmeClient:
     ) -> tuple[_Order, str]:
         directory = await self._get_directory()
         if self._account is None:
-            # The authority returns the existing account if it knows the key.
+            # The CA returns the existing account if it knows the key.
             response = await self._post(directory.new_account, {"termsOfServiceAgreed": True})
             self._account = _location(response)
         kinds = ["dns" if parse_ip(host) is None else "ip" for host in hosts]

@@ -14,7 +14,7 @@ HTTP_01, TLS_ALPN_01 = "http-01", "tls-alpn-01"
 HTTP_PREFIX = "/.well-known/acme-challenge/"
 
 ALPN_PROTOCOL = "acme-tls/1"
-"""The protocol that an authority asks for in its handshake."""
+"""The protocol that a CA asks for in its handshake."""
 
 
 class AcmeChallenge(Struct, frozen=True):
@@ -27,7 +27,7 @@ class AcmeChallenge(Struct, frozen=True):
 
 
 class ChallengePublisher(Protocol):
-    """Gives a challenge to every process that the authority can reach."""
+    """Gives a challenge to every process that the CA can reach."""
 
     def published(self, challenge: AcmeChallenge) -> AbstractAsyncContextManager[None]: ...
 
@@ -67,7 +67,7 @@ class ChallengeResponder:
         return self._responses.get(path.removeprefix(HTTP_PREFIX))
 
     def expects_handshake(self) -> bool:
-        """Return whether an authority may connect by TLS now."""
+        """Return whether a CA may connect by TLS now."""
         return self._file.exists()
 
     def context_for(self, hello: bytes) -> ssl.SSLContext | None:

@@ -19,7 +19,7 @@ from hearth.util.atomic_write import write_atomically
 from hearth.util.hosts import PRIVATE_DOMAINS, PRIVATE_NETWORKS
 
 CA_VALIDITY_DAYS, CERT_VALIDITY_DAYS = 20 * 365, 397
-"""Validity of the authority and of a certificate. Browsers accept none that is valid for longer."""
+"""Validity of the CA and of a certificate. Browsers accept none that is valid for longer."""
 
 CaPrivateKey = CertificateIssuerPrivateKeyTypes
 
@@ -33,9 +33,9 @@ class LocalCa:
 
     @classmethod
     def read(cls, file: Path, password: Callable[[], bytes] = bytes) -> Self | None:
-        """Return the authority in a file, or None if there is none. Its key is in a `.key` file.
+        """Return the CA in a file, or None if there is none. Its key is in a `.key` file.
 
-        `password` is called if the key has one. Raises BadCertificate and OSError.
+        `password` is called if the key has one. Raises `CertificateError` and OSError.
         """
         if not file.exists():
             return None
@@ -53,8 +53,8 @@ class LocalCa:
 
     @classmethod
     def create(cls, file: Path, host: str, *, private_only: bool = True) -> Self:
-        """Create and store an authority that is named after a host. Raises OSError."""
-        # Devices confuse authorities with equal names.
+        """Create and store a CA that is named after a host. Raises OSError."""
+        # Devices confuse CAs with equal names.
         title = f"Hearth on {host[:40]} ({secrets.token_hex(3)})"
         name, key = (
             x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, title)]),
@@ -72,7 +72,7 @@ class LocalCa:
             private = [*map(x509.DNSName, PRIVATE_DOMAINS), *map(x509.IPAddress, PRIVATE_NETWORKS)]
             builder = builder.add_extension(x509.NameConstraints(private, None), critical=True)
         certificate = builder.sign(key, hashes.SHA256())
-        # The certificate comes last: without it, there is no authority.
+        # The certificate comes last: without it, there is no CA.
         file.unlink(missing_ok=True)
         write_atomically(file.with_suffix(".key"), x509_util.key_pem(key))
         write_atomically(file, x509_util.certificate_pem(certificate), 0o644)
@@ -108,7 +108,10 @@ class LocalCa:
 
 
 def _read_key(file: Path, password: Callable[[], bytes]) -> CaPrivateKey | None:
-    """Return the key in a file if it can sign. Raises BadCertificate, ValueError and OSError."""
+    """Return the key in a file if it can sign.
+
+    Raises `CertificateError`, ValueError and OSError.
+    """
     pem = file.read_bytes()
     try:
         key = serialization.load_pem_private_key(pem, None)

@@ -31,7 +31,7 @@ class RenewalFailure(Struct, frozen=True):
     wall: float
     pause_s: float
     validation: bool = False
-    """Whether the authority could not verify this server."""
+    """Whether the CA could not verify this server."""
 
 
 def read_failure(data: Path) -> RenewalFailure | None:
@@ -43,7 +43,7 @@ def read_failure(data: Path) -> RenewalFailure | None:
 
 
 def retry_delay(count: int, *, validation: bool, retry_after_s: float = 0.0) -> float:
-    """Return the seconds until the next try, after `count` failures in a row."""
+    """Return the seconds until the next attempt, after `count` failures in a row."""
     first_s = VALIDATION_RETRY_DELAY_S if validation else MIN_RETRY_DELAY_S
     backoff_s = min(first_s * 2 ** min(count - 1, 20), MAX_RETRY_DELAY_S)
     return max(backoff_s, min(retry_after_s, MAX_RETRY_AFTER_S))
@@ -54,7 +54,7 @@ def renewal_time(
 ) -> float:
     """Return when to renew a certificate that is valid from `begin` to `end`, in Unix time.
 
-    The random serial number chooses the moment in the authority's window, so restarts keep it.
+    The random serial number chooses the moment in the CA's window, so restarts keep it.
     """
     if window is None:
         return (begin + end) / 2

@@ -38,7 +38,7 @@ def apply_recovery(config: Config) -> None:
     try:
         lock_fd = lock_directory(data)
         try:
-            # Without its instance ID, the server needs a takeover to write there.
+            # Without its instance ID, the server needs a failover to write there.
             if plan.new_place:
                 (data / BACKUP_STATE_FILE).unlink(missing_ok=True)
             swap.commit(data, plan)
@@ -74,7 +74,7 @@ def resume_recovery(config: Config) -> bool:
 
 
 def _is_rolled_back(data: Path, plan: RecoveryPlan) -> bool:
-    """Return whether `hearth rollback` has done all its work for an order."""
+    """Return whether `hearth rollback` has completed a plan."""
     if plan.with_data:
         since = swap.list_rolled_back(data, plan.entry.at_ms / 1000)
         return bool(since) and not (data / ROLLBACK_DIR).exists()
@@ -124,7 +124,7 @@ def _carry_over(data: Path, plan: RecoveryPlan) -> RecoveryPlan:
         _try_carry_over(data, carry_settings),
     )
     if not has_settings:
-        # An older retention policy could delete backups, so force a takeover first.
+        # An older retention policy could delete backups, so force a failover first.
         try:
             (data / BACKUP_STATE_FILE).unlink(missing_ok=True)
         except OSError as error:

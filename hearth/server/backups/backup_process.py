@@ -139,7 +139,8 @@ class _BackupRun:
             await self._verify_older(report.kept[:-1])
         if faults := await self._prune():
             report.place_trouble = BackupProblem(
-                f"Backups in {repository.destination.name} are damaged. {' '.join(_truncate(faults))}",
+                f"Backups in {repository.destination.name} are damaged."
+                f" {' '.join(_truncate(faults))}",
                 "Check the disk there. To give up a backup, delete its file backups/NAME.json.",
             )
 
@@ -187,8 +188,8 @@ class _BackupRun:
             note = "The damaged files were sent again. " if result.damaged_files else ""
             report.test_trouble = BackupProblem(
                 f"The test restore of {record.name} failed. {' '.join(record.faults)}",
-                f"{note}Check the disk of {self._repository.destination.name}, and the server's data with"
-                " `hearth admin check`. Then run: hearth backups test",
+                f"{note}Check the disk of {self._repository.destination.name}, and the server's"
+                " data with `hearth admin check`. Then run: hearth backups test",
             )
 
     async def _verify_older(self, records: Sequence[BackupRecord]) -> None:

@@ -70,7 +70,7 @@ FETCHED_DIR = "fetched"
 """The restored backup in `RESTORE_WORK_DIR`. Once verified, it becomes the staging directory."""
 
 PREPARED_TTL_S = 86_400.0
-"""Time for which a fetched backup waits for its confirmation."""
+"""How long a fetched backup waits for its confirmation."""
 
 LIST_TIMEOUT_S = 120.0
 """Timeout for listing a destination's backups."""
@@ -92,7 +92,7 @@ class RestoreRequest(Struct, frozen=True, kw_only=True):
     key: str
     settings: BackupsConfig
     place: dict[str, Any]
-    """The console's settings for that place, if the server has none and takes this one."""
+    """Console settings for that destination, which the server adopts if it has none."""
     staying: dict[str, Any]
     """The console's settings that a restore keeps."""
     storage: StorageConfig
@@ -379,13 +379,15 @@ def _revived_by_rollback(data: Path) -> RevivedData:
 
 
 def _preserved_settings(config: Config) -> dict[str, Any]:
-    """Return the console's settings for the certificate, and for backups if they have a place."""
+    """Return the console's settings for the certificate, and for backups if they have a
+    destination.
+    """
     sections = ("tls.",) if config.backups.place is None else ("tls.", "backups.")
     return {k: get_setting(config, k) for k in config.source.stored if k.startswith(sections)}
 
 
 def _resolve_destination(config: Config, given: dict[str, Any]) -> BackupsConfig:
-    """Return the place that an operator has typed, or else the server's own.
+    """Return the destination that an operator has typed, or else the server's own.
 
     Raises `StorageOpenError`.
     """
@@ -449,7 +451,7 @@ def find_rollback_target(config: Config) -> tuple[Executable, PreviousVersion]:
 
 
 def _require_space(config: Config) -> None:
-    """Raise `StorageFullError` unless a rollback can copy both the snapshot and the present
+    """Raise `StorageFullError` unless a rollback can copy both the snapshot and the current
     stores.
     """
     data = config.server.data

@@ -263,9 +263,11 @@ class BackupScheduler:
                      lambda: int(self._process is not None))  # fmt: skip
         metrics.register("hearth_backup_duration_seconds", "gauge",
                      "Duration of the last run.", lambda: self._duration_s)  # fmt: skip
-        metrics.register("hearth_backup_sent_bytes_total", "counter", "Bytes uploaded to the destination.",
+        metrics.register("hearth_backup_sent_bytes_total", "counter",
+                         "Bytes uploaded to the destination.",
                      lambda: self._sent_bytes)  # fmt: skip
-        metrics.register_labeled("hearth_backup_failures_total", "counter", "Failures, by step of a run.",
+        metrics.register_labeled("hearth_backup_failures_total", "counter",
+                                 "Failures, by step of a run.",
                           lambda: self._failures)  # fmt: skip
 
     async def _run(
@@ -302,7 +304,7 @@ class BackupScheduler:
                 report = BackupReport(
                     backup_trouble=BackupProblem(f"{str(error).rstrip('.')}.", _RETRY_HINT)
                 )
-            except Exception:  # The schedule must go on, and the operators must know.
+            except Exception:  # The schedule must continue, and the operators must know.
                 logger.exception("backup failed")
                 report = BackupReport(
                     backup_trouble=BackupProblem("The log has the reason.", _RETRY_HINT)

@@ -110,7 +110,7 @@ def _expected_fault(message: str) -> str:
 
 
 async def _find_missing_files(runtime: Runtime, listed: set[str]) -> list[str]:
-    """Name the files that the restored data refers to, and that the backup does not know."""
+    """Report the files that the restored data refers to, and that the backup does not know."""
     missing: list[str] = []
     after = b""
     while held := await runtime.metadata.referenced_blobs(after, 500):

@@ -50,7 +50,7 @@ class _DelegatingSender(Struct):
 
     async def send(self, device: Device, notification: Notification) -> DeliveryResult:
         """Send a notification to one device."""
-        if notification.dismiss:  # A node of an earlier version would refuse this field.
+        if notification.dismiss:  # A node of an earlier version would reject this field.
             return await self.own.send(device, notification)
         try:
             return await self.runtime.job_dispatcher.send(device, notification)
@@ -84,7 +84,7 @@ def open_sender(config: Config, runtime: Runtime) -> tuple[PushSender, list[str]
 
 
 def get_push_contact(config: Config) -> str | None:
-    """Return the operator's contact for push services: an e-mail address, or a domain with HTTPS.
+    """Return the operator's contact for push services: an email address, or a domain with HTTPS.
 
     A port or path in the URL would be refused.
     """

@@ -13,7 +13,7 @@ from hearth.runtime.runtime import Runtime
 from hearth.server.operator.service_alerts import alert_reporter
 
 MAX_REJECTED_USERS = 3
-"""If a service refuses this many people in a row, the cause is not their devices."""
+"""If a service rejects this many users in a row, the cause is not their devices."""
 
 _OUTAGES = ("unreachable", "no_answer", "service_limit", "google_limit")
 _DEFAULT_REMEDY = (

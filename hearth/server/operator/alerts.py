@@ -41,7 +41,7 @@ async def run_alerts(runtime: Runtime) -> None:
         try:
             await check_disk_space(runtime)
             await email_alerts(runtime)
-        except ApiError as exc:  # The database is away.
+        except ApiError as exc:  # The database is unavailable.
             logger.warning("alerts delayed reason=%s", exc.error.text)
         except Exception:
             logger.exception("alert job failed")
@@ -51,7 +51,7 @@ async def run_alerts(runtime: Runtime) -> None:
 
 
 async def _resync_sessions(runtime: Runtime) -> None:
-    """Correct sessions that have outlived a former owner, which could not store its alerts."""
+    """Correct sessions that have outlived a former leader, which could not store its alerts."""
     await asyncio.sleep(POLL_INTERVAL_S)
     async with runtime.alerts.lock:
         await notify_operators(runtime)

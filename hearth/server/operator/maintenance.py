@@ -63,7 +63,7 @@ class MaintenanceService:
         runtime.tasks.start(self._releases.run(), name="updates")
 
     async def close(self) -> None:
-        """Store the last figures."""
+        """Store the last statistics."""
         self._collector_task.cancel()
         await self._collector.save()
 

@@ -57,7 +57,7 @@ class StatisticsCollector:
         runtime.before_batch_hooks.append(self._count_messages)
 
     async def run(self) -> None:
-        """Measure each minute until cancelled."""
+        """Measure each minute until canceled."""
         await self._measure(keep=True)
         minutes = 0
         while True:
@@ -68,13 +68,13 @@ class StatisticsCollector:
                 await self.add_minute()
                 if (minutes := minutes + 1) % SAVE_INTERVAL_MINUTES == 0:
                     await self.save()
-            except ApiError as exc:  # The database is away.
+            except ApiError as exc:  # The database is unavailable.
                 logger.warning("statistics not saved reason=%s", exc.error.text)
             except Exception:
                 logger.exception("statistics not saved")
 
     async def add_minute(self) -> None:
-        """Add the figures since the last minute to the history."""
+        """Add the statistics since the last minute to the history."""
         await self._load()
         if (minute := await self._measure(keep=True)) is not None:
             self._history.add(minute, self._runtime.clock.wall())
@@ -110,7 +110,7 @@ class StatisticsCollector:
                 self._messages += 1
 
     async def _measure(self, *, keep: bool) -> StatisticsSample | None:
-        """Return the figures for a minute, or None if a worker does not answer.
+        """Return the statistics for a minute, or None if a worker does not respond.
 
         With `keep`, they count from the last kept measurement, otherwise from the one before it.
         """
@@ -145,7 +145,7 @@ class StatisticsCollector:
 
 
 def _count_users(runtime: Runtime) -> tuple[int, int]:
-    """Return the number of people who are connected to any worker, and of those in voice."""
+    """Return the number of users who are connected to any worker, and of those in voice."""
     online = in_voice = 0
     for key, aggregate in runtime.aggregates.items():
         if aggregate.snapshot is not None:

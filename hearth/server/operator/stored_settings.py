@@ -78,11 +78,11 @@ class LiveSettings:
         return live
 
     async def catch_up(self) -> None:
-        """Apply a change that a worker has missed while it had no owner."""
+        """Apply a change that a worker has missed while it had no leader."""
         while True:
             try:
                 return await self._read()
-            except ApiError:  # The database is away.
+            except ApiError:  # The database is unavailable.
                 await asyncio.sleep(RETRY_DELAY_S)
 
     async def _read(self) -> None:

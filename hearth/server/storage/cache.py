@@ -1,4 +1,4 @@
-"""Uses Valkey or Redis for counters and saved sessions, if the setting `counters` names one."""
+"""Uses Valkey or Redis for counters and saved sessions, if the `counters` setting names one."""
 
 import asyncio
 import secrets

@@ -145,7 +145,7 @@ def mark_done(data: Path) -> None:
 
 
 async def run_compaction_schedule(config: Config, compact: Callable[[], Awaitable[object]]) -> None:
-    """Call `compact` whenever it is due, until cancelled. A failure is retried at the next poll."""
+    """Call `compact` whenever it is due, until canceled. A failure is retried at the next poll."""
     while True:
         await asyncio.sleep(POLL_INTERVAL_S)
         try:

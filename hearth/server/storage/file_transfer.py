@@ -90,7 +90,7 @@ async def _finish(runtime: "Runtime", config: Config, previous: str) -> None:
 
 
 async def _ingest_uploads(runtime: "Runtime", previous: S3Bucket) -> None:
-    """Store the direct uploads that wait for a message: the old place may be deleted soon."""
+    """Store the direct uploads that wait for a message: the old backend may be deleted soon."""
     async for page in previous.pages(UPLOADS_PREFIX):
         for item in page:
             try:

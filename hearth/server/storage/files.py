@@ -62,7 +62,7 @@ class FileStorage(Struct, frozen=True):
             runtime.exports.bucket = current.exports(runtime.settings.key)
             for access, health in current.bucket.health.items():
                 health.connect(alert_reporter(runtime, f"bucket-{access}"))
-        # After a move, messages can still name uploads that are in the former bucket.
+        # After a transfer, messages can still name uploads that are in the former bucket.
         buckets = [
             each for each in (current, previous) if not isinstance(each, DiskBlobStore | None)
         ]

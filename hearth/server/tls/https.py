@@ -59,7 +59,7 @@ class HttpsManager:
         self._task: asyncio.Task[None] | None = None
 
     async def open(self, certificate: ServerCertificate | None) -> None:
-        """Start renewing or monitoring the certificate. Raises BadCertificate, OSError."""
+        """Start renewing or monitoring the certificate. Raises `CertificateError`, OSError."""
         config, runtime, node = self._config, self._runtime, self._node
         self.certificate = certificate
         if certificate is None:
@@ -88,7 +88,7 @@ class HttpsManager:
         self._task = runtime.tasks.start(self.renewer.run(node and node.share), name="renewal")
 
     async def wait_for_certificate(self, stop: asyncio.Event) -> None:
-        """Wait until there is a valid certificate, a try has failed, or the server stops."""
+        """Wait until there is a valid certificate, an attempt fails, or the server stops."""
         if self.renewer is not None:
             waits = [asyncio.create_task(each.wait()) for each in (self.renewer.attempted, stop)]
             await asyncio.wait(
@@ -107,7 +107,7 @@ class HttpsManager:
 
 
 def create_trust_page(config: Config) -> TrustPage:
-    """Return the help page for devices, which is empty unless the server has its own authority."""
+    """Return the help page for devices, which is empty without a local CA."""
     tls, origin = config.tls, config.http.public_url or ""
     if not tls.uses_local_ca:
         return TrustPage()

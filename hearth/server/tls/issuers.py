@@ -40,7 +40,7 @@ class IssuanceError(Exception):
 
 
 class LocalIssuer:
-    """Issues from the local CA, which is created on first use. Raises BadCertificate."""
+    """Issues from the local CA, which is created on first use. Raises `CertificateError`."""
 
     def __init__(self, config: Config) -> None:
         self.hosts = config.tls.hosts
@@ -59,7 +59,7 @@ class LocalIssuer:
 
 
 class AcmeIssuer:
-    """The authority of `acme_directory`. HTTP-01 is used only if the server `has_http`."""
+    """The CA of `acme_directory`. HTTP-01 is used only if the server `has_http`."""
 
     def __init__(self, config: Config, challenges: ChallengePublisher, *, has_http: bool) -> None:
         self.name = config.tls.acme_directory
@@ -70,7 +70,7 @@ class AcmeIssuer:
         """The types of challenges, beginning with the one that worked last."""
 
     async def issue(self, old: x509.Certificate | None) -> tuple[bytes, bytes]:
-        """Return a new chain of certificates and its key. Raises NotIssued."""
+        """Return a new chain of certificates and its key. Raises `IssuanceError`."""
         hosts = self._config.tls.names
         errors: dict[str, ChallengeError] = {}
         async with self._open_client() as acme:
@@ -92,13 +92,13 @@ class AcmeIssuer:
         )
 
     async def window(self, certificate: x509.Certificate) -> tuple[float, float] | None:
-        """Return the CA's suggested renewal window, if any. Raises NotIssued."""
+        """Return the CA's suggested renewal window, if any. Raises `IssuanceError`."""
         async with self._open_client() as acme:
             return await acme.get_renewal_window(certificate)
 
     @asynccontextmanager
     async def _open_client(self) -> AsyncGenerator[AcmeClient]:
-        """Return the client, and turn its errors into NotIssued."""
+        """Return the client, and turn its errors into `IssuanceError`."""
         key, trust = await asyncio.to_thread(self._load_credentials)
         try:
             async with (

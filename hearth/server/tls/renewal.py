@@ -32,7 +32,7 @@ POLL_INTERVAL_S = 60.0
 """Maximum sleep between checks, because the wall clock can jump."""
 
 RENEWAL_INFO_INTERVAL_S = 6 * 3600.0
-"""Interval at which the authority is asked when to renew."""
+"""Interval at which the CA is asked when to renew."""
 
 MIN_RENEWAL_INTERVAL_S = 3600.0
 """Keeps a wrong clock from causing an endless series of orders."""
@@ -65,7 +65,7 @@ class CertificateRenewer:
         """Callers that wait for a forced renewal."""
         self._requested = asyncio.Event()
         self.attempted = asyncio.Event()
-        """Set once there is a valid certificate, or a try has failed."""
+        """Set once there is a valid certificate, or an attempt has failed."""
 
     @property
     def is_valid(self) -> bool:
@@ -77,7 +77,10 @@ class CertificateRenewer:
 
     @property
     def age_s(self) -> float:
-        """The time since the certificate began to be valid. Infinite if there is no valid one."""
+        """The time since the certificate began to be valid.
+
+        Infinite if there is not a valid one.
+        """
         certificate = self._certificate if self.is_valid else None
         return (
             inf
@@ -97,7 +100,7 @@ class CertificateRenewer:
         return await waiter
 
     def reconfigure(self, config: Config) -> None:
-        """Let the own authority issue a certificate at once if `more_names` have changed."""
+        """Have the local CA reissue the certificate if `more_names` has changed."""
         if isinstance(self._issuer, LocalIssuer) and config.tls.hosts != self._hosts:
             self._hosts = self._issuer.hosts = config.tls.hosts
             self._waiters.append(asyncio.get_running_loop().create_future())
@@ -139,7 +142,7 @@ class CertificateRenewer:
         await self._update_alert()
 
     def _wait_s(self) -> float:
-        """Return the time until the next try."""
+        """Return the time until the next attempt."""
         return max(self._due_s(), self._retry_at - self._now())
 
     def _due_s(self) -> float:

@@ -119,7 +119,7 @@ class SetupPage:
         listeners: Sequence[Listener],
         reopen: Callable[[], None],
     ) -> None:
-        """Offer the page, unless somebody has an account. `reopen` begins the next run."""
+        """Offer the page, unless someone has an account. `reopen` begins the next run."""
         self._rest, self._runtime, self._https, self._reopen = rest, rest.runtime, https, reopen
         if await self._has_ended():
             rest.setup = None
@@ -143,7 +143,7 @@ class SetupPage:
         self._runtime.tasks.start(self._close_at_end(), name="setup")
 
     async def _has_ended(self) -> bool:
-        """Return whether somebody has an account. No later start then offers the page."""
+        """Return whether someone has an account. No later start then offers the page."""
         if not await self._runtime.metadata.has_accounts():
             return False
         self._pending.unlink(missing_ok=True)

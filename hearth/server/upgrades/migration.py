@@ -73,7 +73,7 @@ def preflight_upgrade(config: Config) -> None:
     """Raise `StorageFullError` if there is no space for the pre-migration snapshot."""
     metadata = StoredMetadata(config.server.data, config.storage.metadata)
     with suppress(StorageUnreachableError):  # A start waits for the database.
-        # Nodes that cannot become the owner have no copy of the messages, and make no snapshot.
+        # Nodes that cannot become the leader have no copy of the messages, and make no snapshot.
         has_log = (config.server.data / MESSAGES_FILE).exists()
         if config.updates.snapshot and has_log and snapshot.will_migrate(metadata):
             snapshot.require_space(metadata, config.storage.reserve_bytes)

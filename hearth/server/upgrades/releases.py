@@ -95,7 +95,7 @@ class UpdateChecker:
         live.hooks.append(self._on_change)
 
     async def run(self) -> None:
-        """Do the daily work until cancelled."""
+        """Do the daily work until canceled."""
         await asyncio.to_thread(shutil.rmtree, self._data / DOWNLOAD_DIR, ignore_errors=True)
         while True:
             try:

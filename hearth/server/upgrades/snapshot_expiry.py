@@ -21,7 +21,7 @@ async def run_snapshot_expiry(config: Config) -> None:
         except OSError as error:
             logger.warning("snapshot not deleted reason=%s", error)
         finally:
-            await asyncio.wait([work])  # A takeover writes its snapshot into the same folder.
+            await asyncio.wait([work])  # A failover writes its snapshot into the same folder.
         await asyncio.sleep(DAY_S)
 
 
@@ -30,7 +30,7 @@ def expire_snapshot(config: Config, wall: float) -> None:
     data = config.server.data
     snapshot.clean_up(
         data
-    )  # A node that was killed during its snapshot may never be the owner again.
+    )  # A node that was killed during its snapshot may never be the leader again.
     upgrade = snapshot.read_last_upgrade(data)
     created_at = 0.0 if upgrade is None else upgrade.wall
     if (

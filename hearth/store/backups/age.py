@@ -58,7 +58,10 @@ def read_private_keys(file: BinaryIO, name: str) -> list[str]:
     """
     words = file.read(_MAX_KEY_FILE_BYTES).decode("utf-8-sig", "replace").split()
     keys = [word for word in words if word.startswith(PRIVATE_KEY_PREFIX)]
-    remedy = f"Name the file of `hearth backups key`, with a line that begins with {PRIVATE_KEY_PREFIX}1."
+    remedy = (
+        "Name the file of `hearth backups key`, with a line that begins with"
+        f" {PRIVATE_KEY_PREFIX}1."
+    )
     try:
         for key in keys:
             derive_public_key(key)
@@ -84,7 +87,7 @@ class FileKeyring:
         """The server's ID, derived from its secret."""
 
     def name(self, hash: str) -> str:
-        """Return the name of a file at the place. It changes with the public keys."""
+        """Return the name of a file at the destination. It changes with the public keys."""
         return self._derive("name", hash, *self.public_keys)[:16].hex()
 
     def private_key(self, hash: str) -> str:

@@ -95,7 +95,7 @@ def get_shared_key(newer: Path, older: Path) -> bytes | None:
 
 
 def is_outdated(candidate: str, backup: str, *, was_idle: bool) -> bool:
-    """Return whether metadata are older than a backup's, as far as damaged data can tell.
+    """Return whether metadata is older than a backup's, as far as damaged data can tell.
 
     The operator log only grows, and survives copying. `was_idle` says that `candidate` was last
     written before the backup, so a deletion that only it has was taken back.

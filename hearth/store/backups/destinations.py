@@ -25,7 +25,9 @@ class BackupDestination(Protocol):
     name: str
 
     def require_space(self, count: int) -> None:
-        """Raise `StorageFullError` if the place is known to have no room for `count` more bytes."""
+        """Raise `StorageFullError` if the destination is known to have no room for `count` more
+        bytes.
+        """
         ...
 
     async def put(self, key: str, source: Path) -> None:
@@ -105,7 +107,7 @@ class LocalDestination:
             for entry in entries:
                 key = f"{folder}/{entry.name}"
                 if not entry.is_dir():
-                    with suppress(FileNotFoundError):  # Deleted meanwhile.
+                    with suppress(FileNotFoundError):  # Deleted in the meantime.
                         found[key] = entry.stat().st_size
                 elif recurse:
                     found |= self._sizes(key, recurse=False)

@@ -22,7 +22,7 @@ class CorruptBackupError(RepositoryError):
 
 
 BACKUP_ERRORS = (StorageOpenError, StorageFullError, OSError)
-"""Errors that a place, a disk or damaged data can cause."""
+"""Errors that a destination, a disk or damaged data can cause."""
 
 
 def is_resumable(error: BaseException) -> bool:

@@ -126,7 +126,7 @@ class DiskFileBackup:
                 self._mark_verified(name[:2], self._wall())
                 return True
         except OSError as error:
-            if error.errno not in {errno.EIO, errno.ENOENT}:  # Damaged, or deleted meanwhile.
+            if error.errno not in {errno.EIO, errno.ENOENT}:  # Damaged, or deleted in the meantime.
                 raise
         target.unlink(missing_ok=True)
         return False

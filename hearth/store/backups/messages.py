@@ -25,7 +25,7 @@ _key = Layout(">QQ")
 def find_corrupt_messages(backup: Path, checkpoint: Callable[[], None]) -> list[bytes]:
     """Return the keys of the damaged messages.
 
-    `checkpoint` is called now and then, and may raise.
+    `checkpoint` is called periodically, and may raise.
     """
     found: list[bytes] = []
     with _open_log(backup) as env, env.begin() as txn:

@@ -70,7 +70,7 @@ def _can_link(data: Path) -> bool:
 
 
 def get_bucket_url(data: Path) -> str:
-    """Return the bucket that has the files of a data directory, or an empty text."""
+    """Return the bucket that has the files of a data directory, or an empty string."""
     if not (data / "bucket").exists():
         return ""
     from hearth.store.files.bucket_claim import read_bucket_claim
@@ -166,7 +166,7 @@ def link_blobs(copier: FileCopier, source: Path, target: Path) -> dict[str, int]
 
 
 def _link(copier: FileCopier, source: str, link_path: str, target: Path) -> None:
-    """Link a file, or else copy it. Disks without links refuse them with all kinds of errors."""
+    """Link a file, or else copy it. Disks without links reject them with all kinds of errors."""
     try:
         os.link(source, link_path)
     except FileExistsError:

@@ -257,7 +257,7 @@ class OnlineBackupWriter:
             if file.is_file():
                 (path / "tls").mkdir(mode=0o700, exist_ok=True)
                 files[f"tls/{file.name}"] = copier.copy(file, path / "tls" / file.name)
-        # Nothing changes this copy, so SQLite needs no files beside it.
+        # Nothing changes this copy, so SQLite needs no files next to it.
         sql = sqlite3.connect(f"{(path / METADATA_FILE).absolute().as_uri()}?immutable=1", uri=True)
         try:
             blobs = (

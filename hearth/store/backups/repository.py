@@ -1,10 +1,10 @@
-"""The backups of one server at a place: their records, their owner, and their thinning.
+"""A backup repository: one server's backups at a destination, their records and pruning.
 
     backups/owner.json          the server that writes here
-    backups/NAME.tar.zst.age    everything of a backup but people's files
+    backups/NAME.tar.zst.age    the backup itself, without uploaded files
     backups/NAME.needs          the names of the files that it needs
     backups/NAME.json           its record
-    files/ab/FILE.age           one of people's files, shared by all backups
+    files/ab/FILE.age           an uploaded file, shared by all backups
 
 A backup exists once its record does. The record is written last and deleted first.
 """
@@ -57,7 +57,7 @@ class RepositoryClaim(Struct, frozen=True):
 
 
 class RepositoryListing(Struct):
-    """The backups of a place, the oldest first.
+    """The backups of a destination, oldest first.
 
     `names` also has those whose record cannot be read. `sizes` has the objects of all, by key.
     """
@@ -72,7 +72,7 @@ class RepositoryListing(Struct):
         return [name for name in self.names if name not in readable]
 
     def faults(self) -> list[str]:
-        """Return a sentence for each record and archive that is known to be damaged."""
+        """Return a message for each record and archive that is known to be damaged."""
         faults = [f"The record of {name} cannot be read." for name in self.unreadable()]
         for record in self.records:
             size = self.sizes.get(backup_key(record.name, ARCHIVE_SUFFIX))
@@ -144,7 +144,7 @@ class BackupRepository:
     # Reading
 
     async def list_backups(self) -> RepositoryListing:
-        """Return the backups that the place has."""
+        """Return the backups that the destination has."""
         sizes = await self.destination.sizes("backups")
         found = filter(None, (re.fullmatch(_BACKUP_KEY, key) for key in sizes))
         names = sorted(
@@ -208,7 +208,9 @@ class BackupRepository:
         await self.write(_CLAIM_KEY, msgspec.json.encode(self._claim))
 
     async def require_claim(self) -> None:
-        """Raise `RepositoryError` if another process has claimed the place since this one did."""
+        """Raise `RepositoryError` if another process has claimed the destination since this one
+        did.
+        """
         assert self._claim is not None
         if _try_decode(await self.read(_CLAIM_KEY), RepositoryClaim) != self._claim:
             raise RepositoryError(

@@ -97,7 +97,8 @@ def restore(
 
     `without_damaged` skips corrupt or missing files. `open_bucket` opens the bucket of a backup
     that only lists its files. `metadata` and `messages` are the URLs of an empty PostgreSQL
-    database and an empty Cassandra keyspace. Raises Unusable, StorageFull, OSError.
+    database and an empty Cassandra keyspace. Raises `StorageOpenError`, `StorageFullError`,
+    OSError.
     """
     manifest = read_manifest(backup)
     bucket = open_bucket(manifest.bucket) if manifest.bucket else None
@@ -138,7 +139,7 @@ def staging_directory(
 ) -> Generator[Path]:
     """Return a folder in `data`, whose contents move to `data` if the block succeeds.
 
-    People's files stay in the folder after an error that is `resumable`. The next call with this
+    Uploaded files stay in the folder after an error that is `resumable`. The next call with this
     argument finds them there, and keeps them until it succeeds.
     """
     stage = data / RESTORE_DIR
@@ -199,7 +200,7 @@ def select_newer(
 ) -> list[Path]:
     """Return the directories with data of the same server that are not older than the backup.
 
-    With `required`, any other directory raises Unusable.
+    With `required`, any other directory raises `StorageOpenError`.
     """
     selected: list[Path] = []
     for data in candidates:
@@ -240,7 +241,7 @@ def _reapply_deletions(stage: Path, newer: Sequence[Path]) -> int | None:
 
 
 def read_manifest(backup: Path) -> BackupManifest:
-    """Return the manifest of a backup that this version can restore. Raises Unusable."""
+    """Return the manifest of a backup that this version can restore. Raises `StorageOpenError`."""
     path = backup / MANIFEST_FILE
     if not path.is_file() or not (backup / CHECKSUM_FILE).is_file():
         raise StorageOpenError(f"{backup} is not a complete backup: it has no {MANIFEST_FILE}.")
@@ -287,7 +288,8 @@ def _copy_blobs(
             (stage / location).unlink()
         if not without_damaged:
             raise StorageOpenError(
-                f"{backup / location} is damaged or missing; --without-damaged leaves such files out."
+                f"{backup / location} is damaged or missing; --without-damaged leaves such files"
+                " out."
             )
         skipped.append(name)
     found = (manifest.counts.blobs, manifest.counts.blob_bytes)
@@ -327,7 +329,7 @@ def read_blob_list(path: Path) -> Iterator[tuple[str, int]]:
 
 
 def _verify_counts(stage: Path, manifest: BackupManifest) -> None:
-    """Raise Unusable if the stores do not have the counts of the manifest."""
+    """Raise `StorageOpenError` if the stores do not have the counts of the manifest."""
     metadata = stage / METADATA_FILE
     sql = sqlite3.connect(f"{metadata.absolute().as_uri()}?immutable=1", uri=True)
     try:

@@ -23,7 +23,7 @@ from hearth.store.retry import Retrier, ServiceError
 T = TypeVar("T")
 
 REQUEST_TIMEOUT_S = 120.0
-"""Timeout for connecting, and for each request or piece of a file."""
+"""Timeout for connecting, and for each request or chunk of a file."""
 
 CHUNK_BYTES = 512 << 10
 """Bytes in flight per file."""
@@ -129,7 +129,8 @@ async def _connect(login: SftpLogin) -> asyncssh.SSHClientConnection:
             )
         except asyncssh.HostKeyNotVerifiable as error:
             raise RepositoryError(
-                f"{login.host} shows the host key {client.fingerprint}, which is not in sftp_host_keys.",
+                f"{login.host} shows the host key {client.fingerprint}, which is not in"
+                " sftp_host_keys.",
                 "Compare it with the fingerprint that the owner of this machine gives you. If both"
                 " are equal, add it to sftp_host_keys in section [backups].",
             ) from error

@@ -1,8 +1,8 @@
-"""Puts restored stores in the place of the present ones, which move into a folder.
+"""Swaps restored stores in, and sets the current ones aside.
 
-    restore.new              the restored stores and the order; the next start deletes it
-    restore.part             the same folder once the swap is decided; the next start completes it
-    restore.json             the last order, and how it ended
+    restore.new              the restored stores and the plan; the next start deletes it
+    restore.part             the same, once the swap is committed; the next start completes it
+    restore.json             the last plan and its outcome
     upgrades/replaced-TIME   the data directory from before a restore
 
 The swap only renames, so it needs no space, and works with damaged data too.
@@ -74,7 +74,7 @@ class RecoveryPlan(Struct, frozen=True, kw_only=True):
     version: str = ""
     kept: str = ""
     new_place: bool = False
-    """Whether the restored data have a place for backups, and the present ones have none."""
+    """Whether the restored data has a backup destination and the current data has none."""
     with_data: bool = False
     """Whether a rollback replaces the data too."""
     returned: RevivedData = RevivedData()
@@ -86,7 +86,7 @@ class RecoveryPlan(Struct, frozen=True, kw_only=True):
 
 
 def read_plan(path: Path) -> RecoveryPlan | None:
-    """Return the order in a file, or None if there is none."""
+    """Return the plan in a file, or None if there is none."""
     try:
         return msgspec.json.decode(path.read_bytes(), type=RecoveryPlan)
     except (FileNotFoundError, msgspec.DecodeError):
@@ -94,7 +94,7 @@ def read_plan(path: Path) -> RecoveryPlan | None:
 
 
 def save_plan(path: Path, plan: RecoveryPlan) -> None:
-    """Write an order durably."""
+    """Write a plan durably."""
     make_private_dirs(path.parent)
     write_durably(path, msgspec.json.encode(plan))
 
@@ -168,7 +168,7 @@ def unused_name(data: Path, wall: float) -> str:
 def commit(data: Path, plan: RecoveryPlan) -> None:
     """Commit to the swap with one rename. The caller holds the lock. Failure changes no store."""
     for name in (METADATA_FILE, MESSAGES_FILE, BLOBS_DIR, KEY_FILE):
-        (data / STAGING_DIR / name).stat()  # Somebody may have deleted the stage while it waited.
+        (data / STAGING_DIR / name).stat()  # Someone may have deleted the stage while it waited.
     stores = readonly_uri(data / METADATA_FILE), data / STAGING_DIR / METADATA_FILE
     # A restore must not erase what operators have done.
     updated = replace(plan, log_lost=not carry_operator_log(*stores))

@@ -60,7 +60,7 @@ class BackupUploader:
         self.sent_files = self.sent_bytes = 0
 
     def referenced_files(self) -> set[str]:
-        """Return the names at the place of all files that the server refers to."""
+        """Return the names at the destination of all files that the server refers to."""
         return {self._keys.name(hash) for hash in (*self._sizes, *self.manifest.lost)}
 
     async def upload(
@@ -97,7 +97,7 @@ class BackupUploader:
         return record
 
     async def reupload(self, hashes: Iterable[str]) -> None:
-        """Replace files that are damaged at the place."""
+        """Replace files that are damaged at the destination."""
         await self._repository.require_claim()
         await run_concurrently(hashes, self._upload_file)
 
@@ -105,7 +105,7 @@ class BackupUploader:
         """Upload new files. Return those that are lost, and those that only the destination has."""
         existing = await self._repository.list_files()
         lost, rescued = list(self.manifest.lost), list[str]()
-        # Encryption adds bytes, so an object that is not larger than its file is cut short.
+        # Encryption adds bytes, so an object that is not larger than its file is truncated.
         name_of, sizes = self._keys.name, self._sizes
         new = [hash for hash, size in sizes.items() if existing.get(name_of(hash), 0) <= size]
         self._repository.destination.require_space(sum(sizes[hash] for hash in new))
@@ -115,7 +115,7 @@ class BackupUploader:
                 lost.append(hash)
 
         async def rescue(hash: str) -> None:
-            """Keep an earlier copy in this backup. Otherwise, thinning would delete it one day."""
+            """Keep an earlier copy in this backup. Otherwise, pruning would delete it one day."""
             self._sizes.pop(hash, None)
             name, key = self._keys.name(hash), self._keys.private_key(hash)
             digest = await fetch_file(self._repository, name, None, [key], self._copier)

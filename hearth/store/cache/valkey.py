@@ -77,7 +77,8 @@ class ValkeyCache:
         return responses
 
     def _cache_key(self, group: str, name: bytes) -> bytes:
-        return f"{self._prefix}:{group}:{keyed_hash(self._key, 'shelf name', name).hex()[:32]}".encode()
+        digest = keyed_hash(self._key, "shelf name", name).hex()[:32]
+        return f"{self._prefix}:{group}:{digest}".encode()
 
     def _cipher(self, cache_key: bytes) -> ChaCha20Poly1305:
         return ChaCha20Poly1305(keyed_hash(self._key, "shelf value", cache_key))

@@ -92,9 +92,9 @@ class CassandraConnection:
                     " messages in section [storage]."
                 ) from error
             raise StorageUnreachableError(
-                f"Hearth cannot connect to {location.name}, port {location.port}. Check that Cassandra"
-                " runs, and compare the address in messages in section [storage]. The reason:"
-                f" {str(error).removeprefix(_ERROR_PREFIX)}",
+                f"Hearth cannot connect to {location.name}, port {location.port}. Check that"
+                " Cassandra runs, and compare the address in messages in section [storage]. The"
+                f" reason: {str(error).removeprefix(_ERROR_PREFIX)}",
                 "messages",
             ) from error
 
@@ -129,7 +129,7 @@ class CassandraConnection:
     def run(self, work: Coroutine[Any, Any, T], timeout_s: float) -> T:
         """Return the result of a coroutine.
 
-        Raises `StorageUnavailableError` if the cluster does not answer.
+        Raises `StorageUnavailableError` if the cluster does not respond.
         """
         future = self._waiting = asyncio.run_coroutine_threadsafe(work, self._loop)
         if self._interrupted:

@@ -48,7 +48,7 @@ def begin_epoch(
 
 
 def fence_last_row(connection: CassandraConnection, position: ReplicaPosition, epoch: int) -> None:
-    """Write the last row again, so that no late write of a former owner replaces it.
+    """Write the last row again, so that no late write of a former leader replaces it.
 
     Raises `StorageUnavailableError` if that has happened already. The next attempt applies the new
     row.
@@ -64,7 +64,7 @@ def fence_last_row(connection: CassandraConnection, position: ReplicaPosition, e
 
 
 def renew_lease(connection: CassandraConnection, lease: int | None) -> bool:
-    """Store the epoch of a lease, unless another server has changed it. Refuse an older one."""
+    """Store the epoch of a lease, unless another server has changed it. Reject an older one."""
     found = connection.all("SELECT value FROM {}.server WHERE name = 'lease'")
     held = int(found[0][0]) if found else None
     if held == lease:
@@ -104,8 +104,8 @@ class StartupHistory:
         own = self._read()
         if last is not None and own and last not in own:
             raise StorageOpenError(
-                f"Another data directory has taken over the messages in {connection.location.name}. Start"
-                " Hearth there: its accounts and communities are newer than those of"
+                f"Another data directory has taken over the messages in {connection.location.name}."
+                " Start Hearth there: its accounts and communities are newer than those of"
                 f" {self._path.parent}. To return to the older ones, delete {self._path}. Hearth"
                 " then deletes the messages of communities that are missing here."
             )

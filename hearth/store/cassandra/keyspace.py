@@ -90,8 +90,9 @@ def open_cluster(
                 )
             if not new:
                 raise StorageOpenError(
-                    f"There are no messages in {location.name}, but there are users. Name the keyspace"
-                    " of this server in messages in section [storage], or restore a backup."
+                    f"There are no messages in {location.name}, but there are users. Name the"
+                    " keyspace of this server in messages in section [storage], or restore a"
+                    " backup."
                 )
             save_id(id)
             connection.all(
@@ -103,8 +104,8 @@ def open_cluster(
             save_id(known)
         if stored["id"] != known:
             raise StorageOpenError(
-                f"Another data directory belongs to {location.name}. Start Hearth with that directory,"
-                " or name an empty keyspace in messages in section [storage]."
+                f"Another data directory belongs to {location.name}. Start Hearth with that"
+                " directory, or name an empty keyspace in messages in section [storage]."
             )
         if starts is not None:
             starts.check(connection, stored.get("start"))
@@ -113,8 +114,8 @@ def open_cluster(
         if new and position.journal:
             # Hearth would delete the messages of unknown channels, locally and in Cassandra.
             raise StorageOpenError(
-                f"There are messages in {location.name}, but no users in this data directory. Restore"
-                " the metadata from a backup first."
+                f"There are messages in {location.name}, but no users in this data directory."
+                " Restore the metadata from a backup first."
             )
         start = None if starts is None else starts.add(stored.get("start"))
         epoch = begin_epoch(connection, position.n + 1, position.at, lease)
@@ -141,7 +142,10 @@ def find_keyspace_problems(connection: CassandraConnection) -> list[tuple[str, s
         "SELECT release_version, data_center FROM system.local"
     )
     if int(version.partition(".")[0]) < MIN_VERSION and not is_scylla(connection):
-        text = f"Cassandra on {location.hosts[0]} is version {version}, and Hearth needs {MIN_VERSION}.0."
+        text = (
+            f"Cassandra on {location.hosts[0]} is version {version}, and Hearth needs"
+            f" {MIN_VERSION}.0."
+        )
         found.append((text, "Upgrade Cassandra, or change messages in section [storage]."))
     if not connection.all(
         "SELECT keyspace_name FROM system_schema.keyspaces WHERE keyspace_name = ?",
@@ -152,8 +156,9 @@ def find_keyspace_problems(connection: CassandraConnection) -> list[tuple[str, s
         options = f" {NO_TABLETS}" if is_scylla(connection) else ""
         remedy = (
             "Create it with cqlsh, with as many replicas as there are nodes, up to 3: CREATE"
-            f" KEYSPACE {location.keyspace} WITH replication = {{'class': 'NetworkTopologyStrategy',"
-            f" '{datacenter}': 3}}{options}; Or change messages in section [storage]."
+            f" KEYSPACE {location.keyspace} WITH replication = {{'class':"
+            f" 'NetworkTopologyStrategy', '{datacenter}': 3}}{options}; Or change messages in"
+            " section [storage]."
         )
         found.append((text, remedy))
     return found
@@ -192,7 +197,7 @@ def has_tables(connection: CassandraConnection) -> bool:
 
 
 def get_keyspace_id(connection: CassandraConnection) -> str:
-    """Return the ID of the server that the keyspace belongs to, or an empty text."""
+    """Return the ID of the server that the keyspace belongs to, or an empty string."""
     return read_server_table(connection).get("id", "") if has_tables(connection) else ""
 
 
@@ -204,12 +209,12 @@ def sync_replica(
     *,
     owned: bool = True,
 ) -> tuple[ReplicaPosition, list[Row]]:
-    """Bring the log in `path` up to date, or make it anew. Return its position.
+    """Bring the log in `path` up to date, or recreate it. Return its position.
 
-    Also return the rows that are not in the table `messages` yet. If the cluster has lost rows that
+    Also return the rows that are not in the `messages` table yet. If the cluster has lost rows that
     this disk still has, they are stored there again. If they cannot, this raises `Behind`.
 
-    `owned` is False while another node writes: only the owner may restore rows.
+    `owned` is False while another node writes: only the leader may restore rows.
     """
     oldest, settled = int(stored.get("oldest", 0)) << PART_BITS, int(stored.get("settled", 0))
     position = local_position(path)
@@ -227,7 +232,8 @@ def sync_replica(
     if settled:
         logger.info("loading messages from=%s", connection.location.name)
         load_replica(connection, new, map_size_bytes)
-        # Meanwhile, the owner can have deleted old rows. Those up to `settled` were in the table.
+        # In the meantime, the leader can have deleted old rows. Those up to `settled` were in the
+        # table.
         later = int(read_server_table(connection).get("oldest", 0)) << PART_BITS
         oldest = later if later <= settled else oldest
     with open_replica(new, map_size_bytes) as env:
@@ -256,7 +262,7 @@ def local_position(path: Path) -> ReplicaPosition | None:
 
 
 def _unsettled(connection: CassandraConnection, settled: int, last: int) -> list[Row]:
-    """Return the rows up to `last` that are not in the table `messages` yet."""
+    """Return the rows up to `last` that are not in the `messages` table yet."""
     found: list[Row] = []
     for part in range(changes_partition(settled + 1), changes_partition(last) + 1):
         text = "SELECT n, at, changes FROM {}.changes WHERE part = ? AND n > ? AND n <= ?"
@@ -272,7 +278,7 @@ def open_replica(path: Path, map_size_bytes: int, *, sync: bool = False) -> lmdb
 
 
 def load_replica(connection: CassandraConnection, path: Path, map_size_bytes: int) -> None:
-    """Fill an empty log with the table `messages`."""
+    """Fill an empty log with the `messages` table."""
     with open_replica(path, map_size_bytes) as env:
         tables = [env.open_db(name) for name in LOCAL_TABLES]
         for above, up_to in token_ranges(SCAN_RANGES):

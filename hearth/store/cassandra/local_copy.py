@@ -158,8 +158,8 @@ class LocalCopy:
         with self._env.begin(write=True) as txn:
             if is_missing and self.starts.allow(self.position.n, self.position.at):
                 raise Behind(
-                    f"The last messages of this server are missing in {self._line.location.name}. This"
-                    " disk has them. Run `hearth messages copy --to disk`, then copy them to"
+                    f"The last messages of this server are missing in {self._line.location.name}."
+                    " This disk has them. Run `hearth messages copy --to disk`, then copy them to"
                     " Cassandra again."
                 )
             stored = txn.get(UNDO, db=self._meta)

@@ -3,13 +3,13 @@
     changes   (part), n                      each transaction: its time, and what it changed
     messages  (channel_id, bucket), id, item   records, pins, reactions
     epochs    (log), epoch                   the first row of `changes` of each start
-    server    (name)                         the ID of the data directory, and places in `changes`
+    server    (name)                         the ID of the data directory, and `changes` offsets
 
 A bucket has the messages of 12.4 days. An item is empty for the record of a message. Otherwise,
 its first byte tells the table (`ITEMS`), and the rest is the key within it.
 
-The time of a write is `epoch << 40 | counter`. So a write of a later owner wins, whatever the
-clocks say. All forms are permanent: append to them, never change them.
+The write timestamp is `epoch << 40 | counter`, so a later leader's write wins, whatever the
+clocks say. All formats are permanent: extend them, never change them.
 """
 
 import struct
@@ -76,7 +76,7 @@ DELETE_MESSAGE = (
 DELETE_BUCKET = "DELETE FROM {}.messages USING TIMESTAMP ? WHERE channel_id = ? AND bucket = ?"
 
 POSITION_KEY = b"cassandra"
-"""The key of a `ReplicaPosition` in the table `meta` of the local copy."""
+"""The key of a `ReplicaPosition` in the `meta` table of the local copy."""
 
 
 class ReplicaPosition(Struct, frozen=True, array_like=True):
@@ -171,7 +171,7 @@ def build_statements(
 
 
 def local_row(channel_id: int, id: int, item: bytes) -> tuple[int, bytes]:
-    """Return the table and the key of the local copy for a row of the table `messages`."""
+    """Return the table and the key of the local copy for a row of the `messages` table."""
     return _TABLE_OF[item[:1]], _key.pack(channel_id, id) + item[1:]
 
 

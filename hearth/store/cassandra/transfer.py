@@ -53,7 +53,7 @@ _AUXILIARY_TABLES = (JOURNAL, LOCAL_TABLES.index(b"nonces"), LOCAL_TABLES.index(
 """Tables that Cassandra has in its changes only."""
 
 ProgressCallback = Callable[[int], None]
-"""Called now and then with the number of messages that are copied."""
+"""Called periodically with the number of messages that are copied."""
 
 ChannelChecksums = dict[int, int]
 """A sum of hashes for each channel. It does not depend on the order of the rows."""
@@ -192,7 +192,8 @@ def _resume(connection: CassandraConnection, stored: dict[str, str], source: str
             return checkpoint
     if stored.get("id"):
         raise StorageOpenError(
-            f"There are messages of a server in {connection.location.name} already. Name an empty keyspace."
+            f"There are messages of a server in {connection.location.name} already. Name an empty"
+            " keyspace."
         )
     if "filling" in stored:
         for table in ("changes", "messages", "server"):
@@ -278,8 +279,8 @@ def _compare(txn: Any, tables: list[Any], connection: CassandraConnection) -> Ke
     for channel_id in sorted(local.keys() | remote.keys()):
         if local.get(channel_id) != remote.get(channel_id):
             raise StorageOpenError(
-                f"Channel {channel_id} has other messages in {connection.location.name} than in this data"
-                " directory. Nothing was switched. Repeat the command."
+                f"Channel {channel_id} has other messages in {connection.location.name} than in"
+                " this data directory. Nothing was switched. Repeat the command."
             )
     return _summarize(txn, tables, local)
 

@@ -1,4 +1,4 @@
-"""The address of a Cassandra keyspace, as the setting `messages` has it."""
+"""Parses the Cassandra URL in the `storage.messages` setting."""
 
 from urllib.parse import parse_qsl, unquote, urlsplit
 
@@ -18,7 +18,7 @@ _INVALID_URL = (
 
 
 class KeyspaceLocation(Struct, frozen=True):
-    """A keyspace and the hosts that lead to it."""
+    """A keyspace and its contact points."""
 
     hosts: tuple[str, ...]
     keyspace: str
@@ -29,14 +29,14 @@ class KeyspaceLocation(Struct, frozen=True):
 
     @property
     def name(self) -> str:
-        """The place for people, without the password."""
+        """The URL for display, without the password."""
         return f"the Cassandra keyspace {self.keyspace} on {', '.join(self.hosts)}"
 
 
 def parse_cassandra_url(url: str) -> KeyspaceLocation:
-    """Return the parts of an address.
+    """Parse a Cassandra URL.
 
-    Raises `StorageOpenError` with a text that has no part of it.
+    Raises `StorageOpenError`. The message never quotes the URL, which may contain a password.
     """
     try:
         parts = urlsplit(url)

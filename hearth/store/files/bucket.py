@@ -1,6 +1,6 @@
-"""Requests to a bucket of an S3 server, with time limits and with errors in plain words.
+"""S3 client with timeouts, endpoint failover and readable errors.
 
-`obstore` does the requests. It is an extra, and is imported when a bucket is opened.
+It wraps `obstore`, an optional dependency that is imported when a bucket is opened.
 """
 
 import asyncio
@@ -39,7 +39,7 @@ logger = logging.getLogger(__name__)
 T = TypeVar("T")
 
 REQUEST_TIMEOUT_S = 15.0
-"""Timeout for a request, with its retries. Uploads get another second for `MIN_BYTES_PER_S`."""
+"""Request timeout, including retries. Uploads get one more second per `MIN_BYTES_PER_S`."""
 
 MIN_BYTES_PER_S = 64 << 10
 
@@ -47,32 +47,32 @@ PART_BYTES = 8 << 20
 """Larger objects are sent in parts of this size, two at a time."""
 
 PAGE_SIZE = 1_000
-"""Objects that one request lists."""
+"""Objects per list request."""
 
 MAX_FULL_LISTING = 20_000
-"""Maximum number of files that are listed at once."""
+"""Maximum number of files in a single full listing."""
 
 MIN_BACKOFF_S, MAX_BACKOFF_S = 1.0, 60.0
-"""Time without requests after a failure. It doubles until a request succeeds."""
+"""Backoff after a failure. It doubles until a request succeeds."""
 
 UNAVAILABLE_REASON = "file storage unavailable"
-"""The reason that clients get."""
+"""The reason shown to clients."""
 
 RETRIES = 3
 """Quick retries within one request. Long jobs add a `Retrier`."""
 
 PART_RETRIES = 8
-"""Retries for one part of a large object. Afterwards, all parts must be sent again."""
+"""Retries per part of a multipart upload. Once exhausted, the whole upload must start over."""
 
 Access = Literal["read", "write", "list", "delete"]
 """Kinds of requests that fail independently: a full bucket still serves its files."""
 
 _OCTET_STREAM = {"Content-Type": "application/octet-stream"}
-"""The type of all objects. Some servers would guess one, and send a file as a web page."""
+"""Content type of all objects. Otherwise some servers guess, and may serve a file as HTML."""
 
 
 class ObjectInfo(NamedTuple):
-    """An object of a bucket, and when it was written, in epoch seconds."""
+    """An object and its modification time in epoch seconds."""
 
     key: str
     size: int
@@ -80,7 +80,7 @@ class ObjectInfo(NamedTuple):
 
 
 class BucketError(StorageUnavailableError, ServiceError):
-    """A request has failed, or was not sent because the previous one failed."""
+    """A request failed, or was skipped during backoff."""
 
     def __init__(self, fault: BucketFault, retry_s: float) -> None:
         super().__init__(f"{fault.text} {fault.todo}", UNAVAILABLE_REASON, retry_s)
@@ -89,7 +89,7 @@ class BucketError(StorageUnavailableError, ServiceError):
 
 
 class _Backoff(NamedTuple):
-    """The time without requests after consecutive failures."""
+    """Backoff state after consecutive failures."""
 
     fault: BucketFault
     failures: int
@@ -105,11 +105,11 @@ class _Clients(NamedTuple):
 
 
 class S3Bucket:
-    """The objects below one prefix.
+    """The objects under one prefix.
 
-    All methods raise `BucketError` if the server does not answer or refuses a request. Unless that
-    concerns one object only, requests of the same `Access` then fail at once until a pause is over.
-    If the place has several endpoints, the next one replaces one that does not answer.
+    All methods raise `BucketError` if the server is unreachable or rejects a request. Unless the
+    error is specific to one object, requests with the same `Access` then fail fast until the
+    backoff ends. With several endpoints, an unresponsive one fails over to the next.
     """
 
     def __init__(self, location: BucketLocation) -> None:
@@ -123,14 +123,14 @@ class S3Bucket:
             ) from None
         self.location = location
         self.requests = self.failures = 0
-        """Requests since the start, and those that failed."""
+        """Total and failed requests since startup."""
         self.fault: BucketFault | None = None
         """Why the last request failed, or None if it succeeded."""
         self.health = {access: ServiceHealth() for access in get_args(Access)}
         self.versioned = False
-        """Whether a reply has shown that the bucket keeps old versions of objects."""
+        """Whether a response has shown that the bucket keeps old versions of objects."""
         self.checksums = False
-        """Whether uploads carry a checksum. Object Lock demands one, and some servers refuse it."""
+        """Whether uploads carry a checksum. Object Lock requires it; some servers reject it."""
         self._obstore = obstore
         self._backoffs: dict[Access, _Backoff] = {}
         self._clients = [self._connect(endpoint) for endpoint in location.endpoints]
@@ -151,7 +151,7 @@ class S3Bucket:
                 region=location.region,
                 virtual_hosted_style_request=False,
                 disable_bulk_delete=True,
-                # A fixed key: otherwise, variables of the environment could add parts of another.
+                # Pin the credentials, or environment variables could mix in parts of others.
                 credential_provider=lambda: {
                     "access_key_id": location.key_id,
                     "secret_access_key": location.secret,
@@ -182,14 +182,14 @@ class S3Bucket:
         return self._clients[self._current].usual
 
     def is_ready(self) -> bool:
-        """Return False during the pause after a failed read, or after any unanswered request."""
+        """Return False during the backoff after a failed read or any unanswered request."""
         return not any(
             time.monotonic() < backoff.until and (access == "read" or not backoff.fault.status)
             for access, backoff in list(self._backoffs.items())
         )
 
     def require_available(self, access: Access) -> None:
-        """Raise `BucketError` during the pause after a failure."""
+        """Raise `BucketError` during backoff."""
         backoff = self._backoffs.get(access)
         if backoff is not None and (remaining_s := backoff.until - time.monotonic()) > 0:
             raise BucketError(backoff.fault, remaining_s)
@@ -239,15 +239,15 @@ class S3Bucket:
         if not multipart:
             body = b"".join([chunk async for chunk in chunks])
         elif self._tries > 1:
-            await self.head(key)  # Parts cannot be sent again, so find an endpoint that answers.
+            await self.head(key)  # Parts cannot be replayed, so find a responsive endpoint first.
         await self._request(
             "write", send, REQUEST_TIMEOUT_S + size / MIN_BYTES_PER_S, source_errors, once=multipart
         )
 
     async def _is_duplicate(self, key: str, size: int, fault: BucketFault) -> bool:
-        """Return whether a refused write was for a file that the bucket has under its hash.
+        """Return whether a rejected write was for a blob that the bucket already has.
 
-        R2 refuses a second write to a key within a second, and every one under a bucket lock.
+        R2 rejects a second write to a key within one second, and any overwrite under a bucket lock.
         """
         if parse_blob_key(key) and (fault.status == 429 or fault.cause == "locked"):
             with suppress(self._obstore.exceptions.BaseError, OSError):
@@ -255,12 +255,12 @@ class S3Bucket:
         return False
 
     def _detect_versioning(self, version: str | None) -> None:
-        # R2 and Garage name a version in each reply, but keep only the last one.
+        # R2 and Garage return a version ID every time, but keep only the latest.
         if version and not re.fullmatch(r"null|([0-9a-f]{32}){1,2}", version):
             self.versioned = True
 
     async def read(self, key: str, start: int, end: int) -> bytes:
-        """Return the bytes from `start` to before `end`. Raises FileNotFoundError."""
+        """Return the byte range [`start`, `end`). Raises FileNotFoundError."""
         read = self._obstore.get_range_async
         return bytes(
             await self._request("read", lambda: read(self._store, key, start=start, end=end))
@@ -278,14 +278,14 @@ class S3Bucket:
             return None
 
     async def head(self, key: str) -> ObjectInfo | None:
-        """Return size and time of an object, or None if there is none."""
+        """Return an object's size and modification time, or None if it is missing."""
 
         async def head() -> ObjectInfo:
             try:
                 found = await self._obstore.head_async(self._store, key)
             except self._obstore.exceptions.BaseError as error:
                 if classify_bucket_error(self.location, error).status in (400, 403):
-                    # The reply to HEAD has no body, so GET must fail to tell the cause.
+                    # A HEAD response has no body, so use GET to learn the cause.
                     await self._obstore.get_range_async(self._store, key, start=0, end=1)
                     found = await self._obstore.head_async(self._store, key)
                 else:
@@ -323,9 +323,9 @@ class S3Bucket:
             page = await self._request("list", next_page, once=True)
 
     def sizes(self, folder: str | None = None, limit: int = sys.maxsize) -> dict[str, int]:
-        """Return the sizes of all files, or of a folder, by their hashes in hexadecimal.
+        """Return file sizes by hex hash, for the whole bucket or one prefix.
 
-        Ends after about `limit` objects. This is for threads without an event loop.
+        Stops after about `limit` objects. Blocking: for threads without an event loop.
         """
 
         def read() -> dict[str, int]:
@@ -356,9 +356,9 @@ class S3Bucket:
         *,
         once: bool = False,
     ) -> T:
-        """Return the result of a request. `source_errors` gets errors that are not the server's.
+        """Run a request. `source_errors` collects errors that are not the server's fault.
 
-        `once` says that the request cannot be repeated at another endpoint.
+        With `once`, the request cannot be retried on another endpoint.
         """
         with self._circuit_breaker(access, source_errors):
             for _ in range(0 if once else self._tries - 1):
@@ -370,7 +370,7 @@ class S3Bucket:
 
     @contextmanager
     def _failover(self) -> Generator[None]:
-        """Go on with the next endpoint if the present one does not answer during the block."""
+        """Switch to the next endpoint if the current one does not respond during the block."""
         used = self._current
         try:
             yield
@@ -388,7 +388,7 @@ class S3Bucket:
     def _circuit_breaker(
         self, access: Access, source_errors: Sequence[Exception] = ()
     ) -> Generator[None]:
-        """Begin a pause if the block fails, and end it if the block succeeds."""
+        """Start backing off if the block fails, and stop if it succeeds."""
         self.require_available(access)
         self.requests += 1
         try:
@@ -405,7 +405,7 @@ class S3Bucket:
         self._record_success(access)
 
     def _record_success(self, access: Access) -> None:
-        # One answer shows that the server is reachable, also for the other kinds of request.
+        # Any response proves that the server is reachable for every kind of access.
         for other, backoff in list(self._backoffs.items()):
             if not backoff.fault.status:
                 self._backoffs[other] = backoff._replace(until=0.0)
@@ -433,10 +433,10 @@ class S3Bucket:
 
 
 class BucketListing:
-    """The files of a bucket, from one list if there are few, otherwise a folder at a time.
+    """Lists a small bucket in one pass, and a large one prefix by prefix.
 
-    This is for threads without an event loop. With `check`, it waits for the end of an outage, and
-    `check` may raise to stop it.
+    Blocking: for threads without an event loop. With `check`, it waits out an outage; `check` may
+    raise to cancel.
     """
 
     def __init__(self, bucket: S3Bucket, check: Callable[[], None] | None = None) -> None:
@@ -445,7 +445,7 @@ class BucketListing:
         self._all: dict[str, int] | None = None
 
     def sizes(self, folder: str) -> dict[str, int]:
-        """Return the size of each file of a folder such as `ab`, by its hash in hexadecimal."""
+        """Return file sizes by hex hash for a prefix such as `ab`."""
         if self._check is None:
             return self._sizes(folder)
         return self._retrier.run_blocking(lambda: self._sizes(folder), self._check)
@@ -460,10 +460,10 @@ class BucketListing:
 
 @atexit.register
 def _wait_for_callbacks() -> None:
-    """Wait until the threads of `obstore` have left Python code, for a second at most.
+    """Wait up to a second for `obstore` threads to leave Python code.
 
-    Such a thread hands over a result and is still on its way back when a short command ends.
-    Python then ends the thread by force, which aborts the process.
+    A thread can still be returning from a callback when a short command exits. Python would then
+    kill the thread, which aborts the process.
     """
     own = {each.ident for each in threading.enumerate()}
     end = time.monotonic() + 1
@@ -472,12 +472,12 @@ def _wait_for_callbacks() -> None:
 
 
 def blob_key(name: str) -> str:
-    """Return the key of a file with this hash in hexadecimal."""
+    """Return the object key for a hex hash."""
     return f"{name[:2]}/{name[2:4]}/{name}"
 
 
 def parse_blob_key(key: str) -> str | None:
-    """Return the hash of a file in hexadecimal, or None for other objects."""
+    """Return the hex hash in a blob's key, or None for other objects."""
     found = _KEY.match(key)
     return found[3] if found else None
 

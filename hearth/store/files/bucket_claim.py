@@ -1,7 +1,7 @@
-"""Remembers in which bucket the files of a data directory are, and which server owns the bucket.
+"""Records which bucket holds a data directory's files, and which server owns that bucket.
 
-The owner alone deletes unused files. A second server with the same bucket, such as a restored
-backup on another machine, knows other messages and would delete files that the first one needs.
+Only the owner deletes unused files. A second server on the same bucket, such as a backup restored
+on another machine, has different messages and would delete files that the first needs.
 """
 
 import secrets
@@ -16,25 +16,25 @@ from hearth.store.files.bucket import S3Bucket
 from hearth.store.filesystem import fsync_dir, write_durably
 
 BUCKET_STATE_DIR = "bucket"
-"""Folder of the data directory with what it knows about its bucket."""
+"""Subdirectory of the data directory for bucket state."""
 
 _ACTIVE_FILE = "place.json"
 _INACTIVE_FILE = "left.json"
-"""A bucket that the server owns and does not use: it has left it, or will move to it."""
+"""A bucket that the server owns but does not use: a previous or future transfer target."""
 
 CLAIM_KEY = "hearth.json"
 """The object that names the owner of a bucket."""
 
 
 class BucketClaim(Struct, frozen=True):
-    """The name of a place such as `s3://bucket/prefix`, and the random name of a server."""
+    """A location such as `s3://bucket/prefix`, and the random ID of the claiming server."""
 
     place: str
     owner: str
 
 
 def read_bucket_claim(data: Path) -> BucketClaim | None:
-    """Return where the files of a data directory are, or None if they are on its disk."""
+    """Return the active claim, or None if the files are on the local disk."""
     return _read(data / BUCKET_STATE_DIR / _ACTIVE_FILE)
 
 
@@ -46,7 +46,7 @@ def _read(path: Path) -> BucketClaim | None:
 
 
 def save_bucket_claim(data: Path, claim: BucketClaim) -> None:
-    """Write down a new place."""
+    """Save the active claim."""
     _write(data, _ACTIVE_FILE, claim)
 
 
@@ -56,14 +56,14 @@ def _write(data: Path, name: str, claim: BucketClaim) -> None:
 
 
 def delete_bucket_claims(data: Path) -> None:
-    """Remember that the files are on the disk."""
+    """Record that the files are on the local disk."""
     shutil.rmtree(data / BUCKET_STATE_DIR, ignore_errors=True)
 
 
 def deactivate_bucket_claim(data: Path) -> None:
-    """Remember that the files are on the disk, and who owns the bucket, which has none yet.
+    """Switch back to the local disk, but keep the claim on the still empty bucket.
 
-    The settings of the server may only be missing for one command.
+    The bucket settings may be missing for this one command only.
     """
     folder = data / BUCKET_STATE_DIR
     (folder / _ACTIVE_FILE).replace(folder / _INACTIVE_FILE)
@@ -71,29 +71,29 @@ def deactivate_bucket_claim(data: Path) -> None:
 
 
 def get_inactive_claim(data: Path, url: str) -> BucketClaim:
-    """Return a place with this server's name. It is new unless the server had the place before."""
+    """Return this server's earlier claim on a bucket, or a new one."""
     inactive = _read(data / BUCKET_STATE_DIR / _INACTIVE_FILE)
     return inactive if inactive is not None and inactive.place == url else new_bucket_claim(url)
 
 
 def get_or_create_claim(data: Path, url: str) -> BucketClaim:
-    """Return a place with the name that this server has there, or else with a new one."""
+    """Return this server's existing claim on a bucket, or a new one."""
     known = read_bucket_claim(data)
     return known if known is not None and known.place == url else get_inactive_claim(data, url)
 
 
 def save_inactive_claim(data: Path, claim: BucketClaim) -> None:
-    """Remember the name of this server in a bucket that it does not use now."""
+    """Save the claim on a bucket that is not currently in use."""
     _write(data, _INACTIVE_FILE, claim)
 
 
 def new_bucket_claim(url: str) -> BucketClaim:
-    """Return a place with a new name for this server."""
+    """Return a claim with a fresh server ID."""
     return BucketClaim(url, secrets.token_hex(16))
 
 
 async def claim_bucket(bucket: S3Bucket, owner: str, *, force: bool = False) -> bool:
-    """Return whether a server owns the bucket. It gets a bucket without owner, or with `force`."""
+    """Claim the bucket if it is unowned or `force` is set. Return whether this server owns it."""
     found = None if force else await bucket.get(CLAIM_KEY)
     if found is None:
         content = msgspec.json.encode(BucketClaim(bucket.location.name, owner))

@@ -1,6 +1,6 @@
 """Classifies the errors of S3 servers: Amazon S3, Backblaze B2, Cloudflare R2, MinIO and Garage.
 
-`obstore` exposes a reply only as the text of its error: the status and the body, but no headers.
+`obstore` exposes a response only as the text of its error: the status and the body, but no headers.
 """
 
 import html
@@ -12,9 +12,9 @@ from hearth.store.files.bucket_location import BucketLocation
 
 
 class BucketFaultCause(NamedTuple):
-    """One reason for failures: its error codes, and templates for the operator's sentences.
+    """A failure cause: its error codes and message templates for the operator.
 
-    With `stops_start`, a setting is wrong, so the server refuses to start.
+    `stops_start` marks a misconfiguration that prevents startup.
     """
 
     kind: FailureKind
@@ -180,7 +180,7 @@ _REDIRECT = "redirect without LOCATION"
 
 
 class BucketFault(NamedTuple):
-    """Why a request failed. `cause` is a key of `CAUSES`, and `status` is 0 without a reply."""
+    """Why a request failed. `cause` is a key of `CAUSES`, and `status` is 0 without a response."""
 
     cause: str
     status: int
@@ -200,7 +200,7 @@ class BucketFault(NamedTuple):
 
 
 def classify_bucket_error(location: BucketLocation, error: BaseException) -> BucketFault:
-    """Return why a request failed, and what to do. The text has no secrets."""
+    """Return why a request failed and how to fix it. The message contains no secrets."""
     text = str(error)
     status = int(match[2]) if (match := _STATUS.search(text)) else 0
     name, reason = _find_cause(text, status), _describe(error)
@@ -215,7 +215,7 @@ def classify_bucket_error(location: BucketLocation, error: BaseException) -> Buc
 
 
 def parse_error_code(error: BaseException | str) -> str:
-    """Return the S3 server's code in an error or in a reply, or an empty text."""
+    """Extract the S3 error code from an error or response, or return an empty string."""
     match = _CODE.search(str(error))
     return match[1] if match else ""
 

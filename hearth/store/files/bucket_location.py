@@ -1,10 +1,10 @@
-"""The address and credentials of an S3 bucket."""
+"""The location and credentials of an S3 bucket."""
 
 from msgspec import Struct
 
 
 class BucketLocation(Struct, frozen=True):
-    """A bucket and the key for it. `prefix` is empty or has no slash at its ends."""
+    """A bucket and its credentials. `prefix` has no leading or trailing slash."""
 
     bucket: str
     prefix: str
@@ -15,10 +15,10 @@ class BucketLocation(Struct, frozen=True):
 
     @property
     def name(self) -> str:
-        """The place as it stands in the settings, such as `s3://bucket/prefix`."""
+        """The location as written in the config, such as `s3://bucket/prefix`."""
         return f"s3://{self.bucket}/{self.prefix}".rstrip("/")
 
     @property
     def endpoints(self) -> list[str]:
-        """The URLs that all lead to this bucket."""
+        """Equivalent endpoint URLs for this bucket."""
         return self.endpoint.split(",")

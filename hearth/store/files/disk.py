@@ -1,7 +1,7 @@
-"""Files on the local disk: `ab/cd/<hash>` below one directory.
+"""Blob storage on the local disk, laid out as `ab/cd/<hash>`.
 
-A file is written in `tmp` and then renamed. Its modification time says when it was put or touched
-last. The next start deletes what a crash has left in `tmp`.
+Files are written to `tmp` and then renamed. The mtime records the last put or touch. Startup
+deletes anything that a crash left in `tmp`.
 """
 
 import asyncio
@@ -25,23 +25,21 @@ from hearth.store.free_space import NO_SPACE_ERRNOS, disk_full_error, free_bytes
 T = TypeVar("T")
 
 WRITE_BUFFER_BYTES = 256 * 1024
-"""Bytes that are collected for one write."""
 
 SPACE_CHECK_BYTES = 16 << 20
-"""Bytes after which the free disk space is checked again."""
+"""Recheck free disk space after this many bytes."""
 
 THREADS = 4
 
 SCRUB_BATCH_SIZE = 2
-"""Folders of 256 that are compared each hour: all of them within 5.3 days."""
+"""Prefixes scrubbed per hour. A pass over all 256 takes 5.3 days."""
 
 
 class DiskBlobStore:
-    """`BlobStore` below `path`.
+    """`BlobStore` under `path`.
 
-    Several workers of one server may write there. Each has a `temp_dir` directory of its own.
-
-    `put` raises `StorageFullError` while less than `reserve_bytes` are free on the disk.
+    Several workers may write there, each with its own `temp_dir`. `put` raises `StorageFullError`
+    while less than `reserve_bytes` is free.
     """
 
     def __init__(
@@ -58,7 +56,7 @@ class DiskBlobStore:
         self._temp_dir = path / temp_dir
         self._temp_dir.mkdir(mode=0o700, parents=True, exist_ok=True)
         self._lock = _DirectoryLock(path)
-        """Held while a file appears, is touched or is deleted; no file in use is deleted."""
+        """Guards create, touch and delete, so that a file in use is never deleted."""
         self.scrubber = Scrubber(path, wall)
         self._threads = ThreadPoolExecutor(THREADS, thread_name_prefix="blobs")
         path.chmod(0o700)
@@ -82,7 +80,7 @@ class DiskBlobStore:
             await self._run(partial(temp_file.write, bytes(buffer)))
             return await self._run(partial(self._commit, temp_file, under))
         except BaseException:
-            # Not awaited, because a cancelled caller must not wait. The draft has its own lock.
+            # Not awaited: a canceled caller must not block. The temp file has its own lock.
             self._submit(temp_file.discard)
             raise
 
@@ -95,7 +93,7 @@ class DiskBlobStore:
     async def read(
         self, hash: bytes, start: int = 0, end: int | None = None
     ) -> AsyncIterator[bytes]:
-        # The open file stays readable, also if it is deleted meanwhile.
+        # An open file stays readable even if it is deleted.
         try:
             file = await self._run(
                 partial(os.open, self._blob_path(hash), os.O_RDONLY | os.O_CLOEXEC)
@@ -112,7 +110,7 @@ class DiskBlobStore:
                 offset += len(chunk)
                 yield chunk
         finally:
-            # In a thread, after a read that a cancelled caller may have left running.
+            # In a thread, after a read that a canceled caller may have left running.
             self._submit(partial(os.close, file))
 
     async def local_path(self, hash: bytes) -> str:
@@ -174,7 +172,7 @@ class DiskBlobStore:
             raise disk_full_error(self._path, self._reserve_bytes)
 
     def _commit(self, temp_file: "_TempFile", under: bytes | None) -> Blob:
-        """Flush, then rename, so that a file appears complete or not at all."""
+        """Fsync, then rename, so that the file appears atomically."""
         blob = temp_file.finish()
         path = self._blob_path(under or blob.hash)
         with self._lock:
@@ -252,7 +250,7 @@ class DiskBlobStore:
 
 
 class _DirectoryLock:
-    """A lock on a directory for the threads of all workers."""
+    """A directory lock shared by all threads and workers."""
 
     def __init__(self, path: Path) -> None:
         self._path = path
@@ -310,7 +308,7 @@ class _TempFile:
             return Blob(self._hash.digest(), self._size)
 
     def move(self, path: Path) -> None:
-        """Move the file to its place."""
+        """Move the file to its final path."""
         self._path.rename(path)
 
     def discard(self) -> None:

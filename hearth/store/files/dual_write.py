@@ -1,4 +1,4 @@
-"""Files in two places, while a running server moves from one to the other."""
+"""Dual writes while a running server transfers its files between two backends."""
 
 from collections.abc import AsyncIterable, AsyncIterator
 from contextlib import suppress
@@ -10,9 +10,9 @@ from hearth.store.transfer.file_state import is_transferring
 
 
 class DualWriteBlobStore:
-    """`BlobStore` in `new`. Until the move of the data directory has ended, `old` fills the gaps.
+    """`BlobStore` on `new` that falls back to `old` until the transfer ends.
 
-    New files go to both places, because workers with the earlier settings read only `old`.
+    New files go to both, because workers with the previous config read only `old`.
     """
 
     def __init__(self, new: BlobStore, old: BlobStore, data: Path) -> None:
@@ -20,7 +20,7 @@ class DualWriteBlobStore:
         self._ended = False
 
     def is_transferring(self) -> bool:
-        """Return whether the old place still counts. Another process may end the move."""
+        """Return whether the old backend is still in use. Another process may end the transfer."""
         self._ended = self._ended or not is_transferring(self._data)
         return not self._ended
 
@@ -31,7 +31,7 @@ class DualWriteBlobStore:
         if self.is_transferring():
             with suppress(
                 StorageFullError, BlobNotFoundError, OSError
-            ):  # A full disk is a reason to move.
+            ):  # A full disk may be the very reason for the transfer.
                 await self._old.put(self._new.read(blob.hash), max_bytes, under=under)
         return blob
 
@@ -61,7 +61,7 @@ class DualWriteBlobStore:
         return await self._new.trim(max_bytes)
 
     async def verify_all(self) -> None:
-        if not self.is_transferring():  # Files that are on their way would count as gone.
+        if not self.is_transferring():  # Files not yet copied would be reported as missing.
             await self._new.verify_all()
 
     async def verify_batch(self) -> None:
@@ -76,7 +76,7 @@ class DualWriteBlobStore:
         await self._old.close()
 
     async def _locate(self, hash: bytes) -> BlobStore:
-        """Return the place to read a file from."""
+        """Return the backend to read a file from."""
         if not self.is_transferring():
             return self._new
         try:

@@ -1,4 +1,4 @@
-"""Data exports in a bucket, as `exports/ID`. They are encrypted, because they have messages."""
+"""Data exports in a bucket, as `exports/ID`. They are encrypted because they contain messages."""
 
 import asyncio
 import math
@@ -16,7 +16,7 @@ from hearth.store.files.bucket import S3Bucket
 EXPORTS_PREFIX = "exports"
 
 PART_BYTES = 1 << 20
-"""Bytes that are encrypted together. Each stored part is a nonce, these bytes and a tag."""
+"""Plaintext bytes per part. A stored part is a nonce, the ciphertext and a tag."""
 
 _NONCE_BYTES = 12
 _OVERHEAD_BYTES = _NONCE_BYTES + 16
@@ -77,5 +77,5 @@ class S3ExportStore:
             await self._bucket.delete(f"{EXPORTS_PREFIX}/{id}")
 
     def _cipher(self, id: int, size: int, n: int) -> ChaCha20Poly1305:
-        """Return the cipher of part `n`. Parts that were moved or cut off do not fit it."""
+        """Return the cipher for part `n`. Reordered or truncated parts fail to decrypt."""
         return ChaCha20Poly1305(keyed_hash(self._key, "export", f"{id} {size} {n}".encode()))

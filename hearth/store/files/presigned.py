@@ -1,4 +1,4 @@
-"""Signed addresses of a bucket, and the uploads that clients leave in its folder `uploads`."""
+"""Direct client access to a bucket: presigned URLs, and uploads under `uploads/`."""
 
 import asyncio
 import logging
@@ -17,17 +17,17 @@ logger = logging.getLogger(__name__)
 UPLOADS_PREFIX = "uploads"
 
 READ_BYTES = 4 << 20
-"""Bytes of an upload that one request reads."""
+"""Bytes per request when reading an upload."""
 
 PROBE_RETRY_DELAY_S = 60.0
-"""Pause before signed addresses are tried again, if the S3 server did not answer."""
+"""Delay before probing again after the S3 server did not respond."""
 
 
 class S3DirectAccess:
-    """Implements the `Direct` port. Clients reach the S3 server at `endpoint`.
+    """Implements the `DirectTransfer` port. Clients reach the S3 server at `endpoint`.
 
-    `downloads` says whether readers may go to the bucket now. No client is sent there before the
-    S3 server has passed a trial. After a move, uploads can still arrive in the bucket `previous`.
+    `downloads` returns whether direct downloads are currently allowed. No client is redirected
+    until the server has passed a probe. After a transfer, uploads can still arrive in `previous`.
     """
 
     def __init__(
@@ -54,7 +54,7 @@ class S3DirectAccess:
 
     @cached_property
     def _buckets(self) -> list[S3Bucket]:
-        """Connections of their own: a client's odd object must not pause the stored files."""
+        """Separate clients, so that a bad upload cannot trigger backoff for stored files."""
         return [S3Bucket(each) for each in (self._location, self._previous) if each is not None]
 
     async def _find(self, name: str) -> tuple[S3Bucket, int] | None:
@@ -109,7 +109,7 @@ class S3DirectAccess:
                     yield item.key.removeprefix(f"{UPLOADS_PREFIX}/")
 
     async def _ensure_probed(self) -> PresignProbeResult | None:
-        """Return the result of the trial, or None while the S3 server does not answer."""
+        """Return the probe result, or None while the S3 server is unreachable."""
         async with self._probe_lock:
             if self._probe_result is None and time.monotonic() >= self._next_probe_at:
                 self._probe_result = await asyncio.to_thread(self._probe)
@@ -117,7 +117,7 @@ class S3DirectAccess:
         return self._probe_result
 
     def _probe(self) -> PresignProbeResult | None:
-        # At the server's own endpoints: it may not reach the address that clients use.
+        # Use the internal endpoints: the public one may be unreachable from here.
         for endpoint in self._location.endpoints:
             try:
                 result = probe_presigned_urls(

@@ -1,6 +1,6 @@
-"""Tries what an S3 server does with signed addresses. Servers differ, and some are too lenient.
+"""Probes how an S3 server handles presigned URLs. Some servers are too lenient.
 
-The functions wait for the network. They raise `OSError` if the server cannot be reached.
+These functions block, and raise `OSError` if the server is unreachable.
 """
 
 from collections.abc import Mapping
@@ -21,7 +21,7 @@ _TYPE, _DISPOSITION = "text/plain; charset=utf-8", 'attachment; filename="a test
 
 
 class S3Response(NamedTuple):
-    """The answer of an S3 server, with the beginning of its body."""
+    """An S3 response with the start of its body."""
 
     status: int
     headers: HTTPMessage
@@ -29,9 +29,9 @@ class S3Response(NamedTuple):
 
 
 class PresignProbeResult(NamedTuple):
-    """Why downloads and uploads must pass through Hearth; empty if they need not.
+    """Why downloads and uploads must be proxied by Hearth; empty if they can be direct.
 
-    `guard` is what keeps the address of an upload from copying other objects.
+    `guard` prevents an upload URL from being used to copy other objects.
     """
 
     downloads: str
@@ -40,7 +40,7 @@ class PresignProbeResult(NamedTuple):
 
 
 def probe_presigned_urls(signer: UrlPresigner, folder: str) -> PresignProbeResult:
-    """Return what signed addresses are good for. This leaves `stored` and `sent` in the folder."""
+    """Test what presigned URLs are safe for. Leaves the objects `stored` and `sent` behind."""
     stored, sent = f"{folder}/stored", f"{folder}/sent"
     _require_ok(
         send_request("PUT", signer.upload_url(stored, len(PROBE_CONTENT)), body=PROBE_CONTENT)
@@ -76,7 +76,7 @@ def probe_presigned_urls(signer: UrlPresigner, folder: str) -> PresignProbeResul
 def send_request(
     method: str, url: str, headers: Mapping[str, str] | None = None, body: bytes | None = None
 ) -> S3Response:
-    """Send one request, and follow no redirect."""
+    """Send one request without following redirects."""
     parts = urlsplit(url)
     connect = HTTPSConnection if parts.scheme == "https" else HTTPConnection
     try:
@@ -85,7 +85,7 @@ def send_request(
             with connection.getresponse() as response:
                 return S3Response(response.status, response.headers, response.read(1 << 16))
     except HTTPException as error:
-        # Its text can contain the signed address.
+        # The message may contain the presigned URL.
         raise OSError(f"no valid HTTP ({type(error).__name__})") from None
 
 

@@ -1,4 +1,4 @@
-"""The signed addresses that clients get for the objects of a bucket."""
+"""Builds presigned download and upload URLs."""
 
 from collections.abc import Callable
 from typing import Literal
@@ -10,26 +10,24 @@ COPY_SOURCE_HEADER = "x-amz-copy-source"
 """The header that turns an upload into a copy of another object."""
 
 CopyGuard = Literal["none", "empty", "absent"]
-"""How an address forbids `COPY_SOURCE_HEADER`.
+"""How a URL forbids `COPY_SOURCE_HEADER`.
 
-Amazon's servers need nothing: they refuse unsigned headers.
-
-Others obey the header unless it is signed. If a signed header is missing, some of them count it as
-empty, and some leave it out.
+Amazon rejects unsigned headers, so it needs no guard. Other servers honor the header unless it is
+signed. Some treat a missing signed header as empty, and others omit it.
 """
 
 UPLOAD_TTL_S = 3600
 """Time within which an upload must begin."""
 
 URL_REUSE_S = 300
-"""Time for which a file keeps its address, so that browsers find it in their cache."""
+"""How long a file keeps the same URL, so that browsers can cache it."""
 
 BACKDATE_S = 60
-"""Addresses are dated back by this time, because the clock of the S3 server can be late."""
+"""URLs are backdated in case the S3 server's clock is behind."""
 
 
 class UrlPresigner:
-    """Signs requests for the objects of a place. Clients reach its server at `endpoint`."""
+    """Presigns requests to a bucket that clients reach at `endpoint`."""
 
     def __init__(
         self, location: BucketLocation, endpoint: str | None, wall: Callable[[], float]
@@ -40,7 +38,7 @@ class UrlPresigner:
         self._wall = wall
 
     def download_url(self, key: str, type: str, disposition: str, valid_s: int) -> str:
-        """Return an address that answers with these headers for at least `valid_s`."""
+        """Return a URL that serves the object with these headers for at least `valid_s`."""
         since = int(self._wall()) // URL_REUSE_S * URL_REUSE_S - BACKDATE_S
         headers = {
             "response-cache-control": "private, max-age=86400, immutable",
@@ -52,7 +50,7 @@ class UrlPresigner:
         )
 
     def upload_url(self, key: str, size: int, guard: CopyGuard = "none") -> str:
-        """Return an address that stores exactly `size` bytes."""
+        """Return a URL that accepts exactly `size` bytes."""
         since, valid_s = int(self._wall()) - BACKDATE_S, BACKDATE_S + UPLOAD_TTL_S
         headers = {"content-length": str(size)} | (
             {COPY_SOURCE_HEADER: ""} if guard == "empty" else {}

@@ -1,7 +1,7 @@
-"""Files in a bucket, as `ab/cd/<hash>` below its prefix: the same names as on a disk.
+"""Blob storage in a bucket, with the same `ab/cd/<hash>` layout as on disk.
 
-An upload is first written to a local file, which tells its hash, and then sent under this hash. The
-local files stay as copies of what was used last. Images are read from them.
+An upload is spooled to a local file to compute its hash, and then sent. The local files remain as a
+cache of recently used blobs, which image processing reads from.
 """
 
 import asyncio
@@ -32,34 +32,33 @@ from hearth.store.files.scrub import HASH_PREFIXES, Scrubber
 logger = logging.getLogger(__name__)
 
 READ_BYTES = 1 << 20
-"""Bytes that a download requests at once, so that a slow reader keeps no connection open."""
+"""Bytes per range request, so that a slow reader does not hold a connection open."""
 
 SIZE_CACHE_ENTRIES = 10_000
-"""Number of files whose size is remembered, to save requests."""
+"""Number of cached file sizes, which save requests."""
 
 MTIME_TOLERANCE_S = 60.0
-"""If the server's time of a file is this much later than ours, another process has sent it."""
+"""An object that is this much newer than our last write was uploaded by another process."""
 
 DAY_S = 86_400.0
 
 SCRUB_CONCURRENCY = 8
-"""Files that are compared at the same time."""
 
 ListReferenced = Callable[[bytes, int], Awaitable[list[bytes]]]
-"""Returns up to a number of files above a hash that stored data refers to, ascending."""
+"""Returns a page of referenced blobs after the given hash, in ascending order."""
 
 
 class ObjectTooLargeError(BucketError, BlobTooLargeError):
-    """The bucket refuses a file of this size, so retrying is useless."""
+    """The bucket rejects a file of this size, so retrying is useless."""
 
 
 class S3BlobStore:
-    """`BlobStore` in `bucket`. `cache` has local copies, at most `cache_bytes` of them.
+    """`BlobStore` in `bucket`, with up to `cache_bytes` of local copies in `cache`.
 
-    Files are deleted only if they were not touched since this object exists, because an earlier
-    process may have touched them at its end. `may_delete` says whether this server may delete files
-    at all. If another process deletes files, `hold` tells it which ones to keep. `state` is a
-    directory for the results of comparisons. While `keeps_all` is true, no file is deleted.
+    A file is deleted only if it has not been touched during this object's lifetime, because the
+    previous process may have touched it just before exiting. `may_delete` returns whether this
+    server may delete at all, and `keeps_all` suspends deletion. If another process does the
+    deleting, `hold` tells it which files to keep. `state` is the directory for scrub results.
     """
 
     def __init__(
@@ -109,7 +108,7 @@ class S3BlobStore:
         known = hash in self._sizes
         try:
             await self._hold(hash)
-            # Sent again if it is there already: this repairs a damaged file, and renews its time.
+            # Upload even if it exists: that repairs corruption and refreshes the mtime.
             await self._upload(blob)
         except BaseException:
             if not known:
@@ -142,10 +141,10 @@ class S3BlobStore:
         try:
             return await self.size(hash) is not None
         except StorageUnavailableError:
-            return True  # It stays if it is there, and that is all that callers need.
+            return True  # If it exists it will be kept, which is all that callers need.
 
     async def hold(self, hash: bytes) -> None:
-        """Delete a file no more. Wait if it is being deleted."""
+        """Protect a file from deletion. Waits if it is being deleted."""
         self._touched[hash] = self._wall()
         if (deletion := self._deleting.get(hash)) is not None:
             await asyncio.wait([deletion])
@@ -240,7 +239,7 @@ class S3BlobStore:
                 )
 
     async def verify_batch(self) -> None:
-        """Look for files that are gone. Their contents are left to the bucket's own checks."""
+        """Look for missing files. Content integrity is left to the S3 server."""
         for folder in self.scrubber.oldest(SCRUB_BATCH_SIZE):
             await self._find_missing(folder, self.bucket.sizes)
         await self._cache.verify_batch()
@@ -277,22 +276,22 @@ class S3BlobStore:
         if self._headroom_bytes < 0:
             self._headroom_bytes = (
                 self._cache_bytes // 10
-            )  # so that calls in the meantime do not trim too
+            )  # keeps concurrent calls from trimming too
             left = await self._cache.trim(self._cache_bytes * 9 // 10)
             self._headroom_bytes = self._cache_bytes - left
 
     async def _find_missing(
         self, folder: str, listed: Callable[[str], dict[str, int]]
     ) -> dict[str, int]:
-        """Remember which files of a folder are gone, although stored data refers to them.
+        """Record which referenced files under a prefix are missing.
 
-        Return the size of each file that is there.
+        Return the sizes of those that exist.
         """
         started_at = self._wall()
         wanted: set[str] = set()
         first = int(folder, 16)
         after = bytes([first - 1]) + b"\xff" * 31 if first else b""
-        # Before the bucket is listed: a file is stored before anything refers to it.
+        # Query before listing the bucket: a file is stored before anything references it.
         while batch := await self._list_referenced(after, 500):
             after = batch[-1]
             wanted.update(hash.hex() for hash in batch if hash[0] == first)
@@ -312,7 +311,7 @@ class S3BlobStore:
         try:
             async for chunk in self._download(hash):
                 digest.update(chunk)
-        except BlobNotFoundError:  # Deleted meanwhile.
+        except BlobNotFoundError:  # Deleted in the meantime.
             return
         self.scrubber.record(hash.hex(), damaged=digest.digest() != hash)
 

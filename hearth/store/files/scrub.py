@@ -1,8 +1,8 @@
-"""Compares stored files with the hashes that name them, and remembers when it did.
+"""Scrubbing: verifies stored files against their hashes.
 
-Files lie in 256 folders, `00` to `ff`, and are compared a folder at a time. `compared.json` beside
-the folders keeps when each of them was compared last, and which files were damaged then. A file
-that came later was hashed when it was written, so a folder's time holds for all of its files.
+Files are spread over 256 prefix directories, `00` to `ff`, which are scrubbed one at a time.
+`compared.json` records each one's last scrub and the corrupt files found. Newer files were hashed
+on write, so that time covers the whole directory.
 """
 
 import errno
@@ -22,13 +22,13 @@ logger = logging.getLogger(__name__)
 HASH_PREFIXES = tuple(f"{number:02x}" for number in range(256))
 
 SCRUB_INTERVAL_S = 7 * 86_400.0
-"""Files that were compared within this time are trusted."""
+"""Files scrubbed within this interval are trusted."""
 
 STATE_FILE = "compared.json"
 
 _CHUNK_BYTES = 1 << 20
 _MAX_BYTES_PER_S = 32 << 20
-"""Bytes per second that a gentle comparison reads at most."""
+"""Read rate of a throttled scrub."""
 
 
 _RESOURCE_ERRNOS = frozenset({errno.EMFILE, errno.ENFILE, errno.ENOMEM})
@@ -36,18 +36,18 @@ _RESOURCE_ERRNOS = frozenset({errno.EMFILE, errno.ENFILE, errno.ENOMEM})
 
 
 class ScrubState(Struct):
-    """The contents of `compared.json`: epoch seconds by folder, and the names of damaged files."""
+    """Contents of `compared.json`: epoch seconds by prefix, and the names of corrupt files."""
 
     compared_at: dict[str, float] = {}
     damaged: set[str] = set()
 
 
 class ScrubStoppedError(Exception):
-    """The comparison was told to stop; the folder counts as not compared."""
+    """The scrub was stopped, so the prefix still counts as unverified."""
 
 
 class Scrubber:
-    """The known state of the files below `path`. All methods can be called in any thread."""
+    """Scrubs the files under `path` and tracks the results. Thread-safe."""
 
     def __init__(self, path: Path, wall: Callable[[], float]) -> None:
         self.path = path
@@ -60,16 +60,16 @@ class Scrubber:
             self._state = ScrubState()  # Nothing is known, so everything is due.
 
     def scrubbed_at(self, folder: str) -> float | None:
-        """Return when all files of a folder were sound or known to be damaged, in epoch seconds."""
+        """Return when a prefix was last scrubbed, in epoch seconds."""
         return self._state.compared_at.get(folder)
 
     def is_due(self, folder: str) -> bool:
-        """Return whether a folder was not compared within the last week."""
+        """Return whether a prefix has gone a week without a scrub."""
         at = self.scrubbed_at(folder)
         return at is None or not 0 <= self._wall() - at < SCRUB_INTERVAL_S
 
     def oldest(self, count: int) -> list[str]:
-        """Return the folders that were compared the longest ago."""
+        """Return the least recently scrubbed prefixes."""
         return sorted(HASH_PREFIXES, key=lambda each: self.scrubbed_at(each) or 0.0)[:count]
 
     def damaged(self) -> list[str]:
@@ -82,10 +82,9 @@ class Scrubber:
         return name in self._state.damaged
 
     def scrub(self, folder: str, on_chunk: Callable[[int], object] = lambda count: None) -> None:
-        """Read all files of a folder. `on_chunk` gets the size of each piece, and may raise.
+        """Verify all files under a prefix. `on_chunk` receives each chunk's size and may raise.
 
-        Raises `ScrubStoppedError` once `stop` was called, so that no large file delays the end of
-        the server.
+        Raises `ScrubStoppedError` after `stop`, so that a large file cannot delay shutdown.
         """
 
         def watch(count: int) -> None:
@@ -96,7 +95,7 @@ class Scrubber:
         started_at = self._wall()
         found: set[str] = set()
         for file in sorted((self.path / folder).glob("*/*")):
-            with suppress(FileNotFoundError):  # Deleted meanwhile.
+            with suppress(FileNotFoundError):  # Deleted in the meantime.
                 if not is_intact(file, watch):
                     found.add(file.name)
         with self._lock:
@@ -108,11 +107,11 @@ class Scrubber:
             self._save()
 
     def scrub_throttled(self, folder: str) -> None:
-        """Compare a folder at a limited rate."""
+        """Scrub a prefix at a limited rate."""
         self.scrub(folder, lambda count: self._stopped.wait(count / _MAX_BYTES_PER_S))
 
     def record(self, name: str, *, damaged: bool) -> None:
-        """Remember what became of one file: found damaged, or deleted or written anew."""
+        """Mark a file as corrupt, or clear the mark after it was deleted or rewritten."""
         if damaged != (name in self._state.damaged):
             with self._lock:
                 (self._state.damaged.add if damaged else self._state.damaged.discard)(name)
@@ -121,16 +120,16 @@ class Scrubber:
                 logger.error("damaged file hash=%s", name)
 
     def set_scrubbed_at(self, folder: str, at: float) -> None:
-        """Remember that a folder's files were all sound at that time, without writing it down."""
+        """Record, in memory only, that a prefix was intact at the given time."""
         self._state.compared_at[folder] = at
 
     def save(self) -> None:
-        """Write down what is known."""
+        """Persist the scrub state."""
         with self._lock:
             self._save()
 
     def stop(self) -> None:
-        """End all comparisons."""
+        """Stop all scrubs."""
         self._stopped.set()
 
     def _save(self) -> None:
@@ -142,7 +141,7 @@ class Scrubber:
                 file.write(msgspec.json.encode(self._state, order="sorted"))
             new.replace(self.path / STATE_FILE)
         except OSError as error:
-            # Only knowledge is lost: the files are compared again.
+            # Harmless: the files will be scrubbed again.
             logger.warning("%s not written reason=%s", STATE_FILE, error.strerror)
 
 
@@ -151,7 +150,7 @@ def is_intact(file: Path, on_chunk: Callable[[int], object] = lambda count: None
     digest = hashlib.sha256()
     try:
         with file.open("rb", buffering=0) as opened:
-            # Drop the cached content: it can be sound although the disk is damaged.
+            # Drop the page cache, which can hide corruption on disk.
             with suppress(OSError):
                 os.posix_fadvise(opened.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
             while chunk := opened.read(_CHUNK_BYTES):

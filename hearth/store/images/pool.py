@@ -1,7 +1,7 @@
-"""Runs the processes that read images (`image_worker`), and caches the variants they make.
+"""Runs the image worker processes and caches the variants they produce.
 
-A hostile image can end a worker, but never this process. Workers start with the first image
-and end after a minute without work. The cache has a size limit, and the oldest variants go first.
+A malicious image can crash a worker, but never this process. Workers start on demand and exit after
+a minute idle. The cache is size-limited and evicts the oldest variants first.
 """
 
 import asyncio
@@ -35,25 +35,24 @@ logger = logging.getLogger(__name__)
 
 POOL_SIZE = 2
 IDLE_TIMEOUT_S = 60.0
-"""An idle worker ends after this time."""
 
 REQUEST_TIMEOUT_S = 40.0
 """Timeout for one image. Workers have a lower limit on CPU time."""
 
 BYTES_PER_S = 10_000_000
-"""Large files get another second for this many bytes."""
+"""Large files get one more second per this many bytes."""
 
 CACHE_VERSION = 2
-"""Part of each cache key. Raise it when variants are made differently, so that all are new."""
+"""Part of every cache key. Bump it when rendering changes, to invalidate all variants."""
 
 MAX_CACHED_BANNERS = 64
-"""Images of widgets that stay in memory. Each has a few kilobytes."""
+"""Widget banners kept in memory, a few kilobytes each."""
 
 MAX_FAILURES, FAILURE_TTL_S = 1000, 60.0
 """Variants that failed are remembered, so that a bad image is not decoded for every reader."""
 
 MAX_CONVERSIONS, CONVERSION_RETRY_S = 4, 2.0
-"""Maximum conversions that run or wait. Each keeps its original in memory."""
+"""Maximum running or queued conversions. Each holds its original in memory."""
 
 CHUNK_BYTES = 256 * 1024
 
@@ -94,13 +93,11 @@ class ImagePool:
 
     @property
     def cache(self) -> BlobStore:
-        """See the port."""
         return self._cache
 
     async def store(
         self, chunks: AsyncIterable[bytes], limit: int
     ) -> tuple[Blob, MediaInfo | None]:
-        """See the port."""
         head, chunks = await _peek(chunks)
         if file_type(head) is None:
             blob = await self._blobs.put(chunks, limit)
@@ -123,7 +120,6 @@ class ImagePool:
         side: int | None = None,
         lock: AbstractAsyncContextManager[object] | None = None,
     ) -> tuple[Blob, MediaInfo]:
-        """See the port."""
         async with self._temp_file() as original, self._temp_file() as small:
             await self._receive(chunks, limit, original)
             async with lock or nullcontext():
@@ -166,7 +162,7 @@ class ImagePool:
             raise
 
     async def _rewrite(self, action: str, original: Path) -> tuple[Blob, MediaInfo]:
-        """Let a worker clean a local file, and store the result."""
+        """Have a worker sanitize a local file, and store the result."""
         async with self._temp_file() as cleaned:
             described = await self._convert(action, original, cleaned)
             result = cleaned if described.pop("written") else original
@@ -179,7 +175,6 @@ class ImagePool:
         return await self._send(request, await asyncio.to_thread(os.path.getsize, file))
 
     async def probe(self, hash: bytes) -> MediaInfo | None:
-        """See the port."""
         try:
             return msgspec.convert(await self._process_blob("measure", hash), MediaInfo)
         except (InvalidImageError, msgspec.ValidationError):
@@ -194,7 +189,6 @@ class ImagePool:
         animated: bool,
         max_bytes: int | None = None,
     ) -> bytes:
-        """See the port."""
         name = f"{CACHE_VERSION} {hash.hex()} {type} {size} {animated} {max_bytes}"
         key = hashlib.sha256(name.encode()).digest()
         while (other := self._pending_variants.get(key)) is not None:
@@ -223,7 +217,6 @@ class ImagePool:
     async def convert(
         self, data: bytes, type: OutputImageType, size: int, *, max_bytes: int, crop: Crop | None
     ) -> bytes:
-        """See the port."""
         if self._conversion_slots.locked():
             raise rate_limited(CONVERSION_RETRY_S)
         # One conversion at a time leaves a worker for uploads and previews.
@@ -246,15 +239,14 @@ class ImagePool:
         if self._headroom_bytes < 0:
             self._headroom_bytes = (
                 self._cache_bytes // 10
-            )  # so that calls in the meantime do not trim too
+            )  # keeps concurrent calls from trimming too
             left = await self._cache.trim(self._cache_bytes * 9 // 10)
             self._headroom_bytes = self._cache_bytes - left
 
     async def render_banner(self, banner: WidgetBanner, icon: bytes | None) -> bytes:
-        """See the port."""
         key = banner, icon
         if key not in self._banners:
-            # Everybody can ask. One at a time leaves a worker for the images of members.
+            # Anyone can request banners. One at a time leaves a worker free for members.
             async with self._draw_lock:
                 if key not in self._banners:
                     drawn = await self._draw(banner, icon)
@@ -274,7 +266,6 @@ class ImagePool:
         return base64.b64decode((await self._send(request, 0))["png"])
 
     async def parse_page(self, data: bytes, content_type: str, url: str) -> PageMetadata:
-        """See the port."""
         file = self._path / secrets.token_hex(16)
         try:
             await asyncio.to_thread(file.write_bytes, data)
@@ -286,7 +277,6 @@ class ImagePool:
             await asyncio.to_thread(file.unlink, missing_ok=True)
 
     async def close(self) -> None:
-        """See the port."""
         if self._idle_timer is not None:
             self._idle_timer.cancel()
         idle, self._idle = self._idle, []
@@ -294,12 +284,12 @@ class ImagePool:
             await _stop_worker(worker)
 
     async def _process_blob(self, action: str, hash: bytes, **options: object) -> dict[str, Any]:
-        """Return a worker's answer about a blob; raise `InvalidImageError` if it has none."""
+        """Have a worker process a blob. Raises `InvalidImageError` on failure."""
         request = {"do": action, "file": await self._blobs.local_path(hash), **options}
         return await self._send(request, await self._blobs.size(hash) or 0)
 
     async def _send(self, request: dict[str, Any], size: int) -> dict[str, Any]:
-        """Return a worker's answer to a request about a file of `size` bytes."""
+        """Send a worker a request for a file of `size` bytes, and return its response."""
         timeout_s = REQUEST_TIMEOUT_S + size / BYTES_PER_S
         async with self._worker_slots:
             worker = self._idle.pop() if self._idle else await _start_worker()
@@ -335,7 +325,7 @@ class ImagePool:
     def _stop_idle(self) -> None:
         idle, self._idle = self._idle, []
         for worker in idle:
-            # A worker ends by itself when its input is closed.
+            # A worker exits when its stdin is closed.
             assert worker.stdin is not None
             worker.stdin.close()
 

@@ -1,4 +1,4 @@
-"""Draws the image of a guild's widget. Only the process that reads images imports this file."""
+"""Draws guild widget banners. Only the image worker imports this module."""
 
 import unicodedata
 from functools import cache
@@ -11,10 +11,10 @@ SIZES = {"banner1": (300, 160), "banner2": (320, 76), "banner3": (320, 140), "ba
 """Width and height in pixels. A shield is 20 high, and as wide as its text."""
 
 FONTS = ("DejaVuSans.ttf", "NotoSans-Regular.ttf")
-"""Fonts of the machine for names that Pillow's own font cannot write."""
+"""System fonts, for names that Pillow's built-in font cannot render."""
 
 _SUPERSAMPLE = 3
-"""Factor by which an image is drawn larger and then reduced, which smooths its curves."""
+"""Supersampling factor, for antialiasing."""
 
 _BACKGROUND, _FOOTER, _ACCENT = "#24201d", "#171412", "#c2410c"
 _WHITE, _MUTED, _GREEN = "#ffffff", "#cfc6bd", "#3ba55d"
@@ -24,7 +24,7 @@ Box = tuple[float, float, float, float]
 
 
 def draw_banner(banner: WidgetBanner, icon: Image.Image | None) -> Image.Image:
-    """Return the image of a widget. Without an icon, it has the first letter of the name."""
+    """Draw a banner. Without an icon, it shows the name's first letter."""
     if banner.style == "shield":
         return _draw_shield(banner)
     width, height = SIZES[banner.style]
@@ -63,7 +63,7 @@ def _draw_shield(banner: WidgetBanner) -> Image.Image:
 def _draw_card(
     canvas: "_Canvas", banner: WidgetBanner, icon: Image.Image | None, top: int, side: int
 ) -> None:
-    """Draw the icon, and beside it the name and the people online."""
+    """Draw the icon next to the name and online count."""
     left, middle = 16 + side + 14, top + side / 2
     canvas.icon(16, top, side, icon, banner.name)
     canvas.text(left, middle - 11, banner.name, 18, _WHITE, canvas.width - left - 14)
@@ -128,9 +128,9 @@ def _rounded_mask(size: tuple[int, int], radius: int) -> Image.Image:
 
 
 def _fit_text(text: str, size: int, max_width: int) -> tuple[str, Font, float]:
-    """Return a text as it can be drawn within `max_width`, with the best font and its width.
+    """Fit text into `max_width`. Return it with the best font and its width.
 
-    A letter that no font has loses its accents, or is left out.
+    Characters that no font supports lose their accents or are dropped.
     """
     font = max(
         _load_fonts(size * _SUPERSAMPLE),
@@ -158,7 +158,7 @@ def _load_fonts(pixels: int) -> list[Font]:
 
 
 def _has_glyph(font: Font, char: str) -> bool:
-    """Return whether a font has a letter: for all others, it draws the same sign."""
+    """Return whether a font has a glyph. Missing ones all render as the same placeholder."""
     return char == " " or _render_glyph(font, char) != _render_glyph(font, "\U0010fffd")
 
 

@@ -1,7 +1,7 @@
-"""The process that reads images, sounds, videos and web pages: a line of JSON for each request.
+"""The subprocess that decodes images, audio, video and web pages. It speaks JSON lines.
 
-Decoders may crash or run wild on hostile files. So this process has limits on memory, time and
-output, and knows nothing but the files that it is told to read. If it dies, the file was bad.
+Decoders can crash or hang on malicious files, so this process runs with memory, time and output
+limits, and knows only the files it is given. If it dies, the file is treated as invalid.
 """
 
 import base64
@@ -53,23 +53,23 @@ MAX_CPU_S = 20
 """CPU time for one image."""
 
 MAX_MEASURE_CPU_S = 5
-"""CPU time for one sound, video or web page."""
+"""CPU time for one audio file, video or web page."""
 
 CPU_BYTES_PER_S = 10_000_000
-"""Large files get another second for this many bytes."""
+"""Large files get one more second per this many bytes."""
 
 FRAMES_FACTOR = 8
 """All frames of an animation may have this many times the pixels of one image."""
 
 JPEG_QUALITY, WEBP_QUALITY = 90, 85
 ROTATED_QUALITY = 95
-"""For photos that are encoded again because they were turned upright."""
+"""For photos that are re-encoded after rotation."""
 
 REDUCED_QUALITY = 65
-"""For images that exceed their limit in bytes. Below this quality, fewer pixels look better."""
+"""For images over their byte limit. Below this quality, downscaling looks better."""
 
 MIN_SIDE = 32
-"""An image does not shrink below this many pixels to meet its limit in bytes."""
+"""Never downscale below this many pixels to meet a byte limit."""
 
 COLOR_HEADER_BYTES = 1 << 16
 """AVIF and HEIC files name their color space within this many bytes."""
@@ -88,11 +88,11 @@ _STILL_TYPES = ("jpeg", "heic")
 
 
 def main() -> None:
-    """Answer requests until there are no more."""
+    """Handle requests until stdin closes."""
     prefer_oom_kill()
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
     signal.signal(signal.SIGXFSZ, signal.SIG_IGN)
-    Image.MAX_IMAGE_PIXELS = None  # `_open` has its own limit, and refuses instead of warning.
+    Image.MAX_IMAGE_PIXELS = None  # `_open` has its own limit, and rejects instead of warning.
     ImageFile.LOAD_TRUNCATED_IMAGES = False
     for line in sys.stdin:
         request = json.loads(line)
@@ -102,7 +102,7 @@ def main() -> None:
 
 
 def _set_limits(request: dict[str, Any]) -> None:
-    """Set the limits for this request. The size of the file counts, as some settings allow any."""
+    """Set this request's limits. They scale with the file, because uploads can be unlimited."""
     size = os.path.getsize(request["file"])
     resource.setrlimit(resource.RLIMIT_AS, (MAX_MEMORY_BYTES + size, resource.RLIM_INFINITY))
     resource.setrlimit(resource.RLIMIT_FSIZE, (MAX_OUTPUT_BYTES + size, resource.RLIM_INFINITY))
@@ -113,7 +113,7 @@ def _set_limits(request: dict[str, Any]) -> None:
 
 
 def handle_request(request: dict[str, Any]) -> dict[str, Any]:
-    """Return the result of a request, or `bad` with a sentence that says what is wrong."""
+    """Return a request's result, or `bad` with an error message."""
     try:
         match request["do"]:
             case "strip":
@@ -166,10 +166,10 @@ def _detect_type(file: str) -> InputImageType:
 
 
 def _open(file: str) -> tuple[InputImageType, Image.Image]:
-    """Open an image without decoding it yet; refuse one that is too large to decode."""
+    """Open an image without decoding it yet; reject one that is too large to decode."""
     kind = _detect_type(file)
     if kind == "heic":
-        import pillow_heif  # loaded with the first HEIC photo only
+        import pillow_heif  # imported on first use
 
         pillow_heif.register_heif_opener(  # pyright: ignore[reportUnknownMemberType]
             thumbnails=False, depth_images=False, aux_images=False, decode_threads=2
@@ -239,8 +239,8 @@ def _check_frames(image: Image.Image, frames: int) -> None:
 
 
 def _measure(file: str) -> dict[str, Any]:
-    """Read type, length and size of a sound or video from its headers, without a decoder."""
-    from tinytag import TinyTag  # loaded with the first sound only
+    """Read the type, duration and dimensions of audio or video from its headers alone."""
+    from tinytag import TinyTag  # imported on first use
 
     with open(file, "rb") as source:
         kind = sniff_audio_type(source.read(HEAD_BYTES))
@@ -261,14 +261,14 @@ def _measure(file: str) -> dict[str, Any]:
 
 
 def _parse_page(request: dict[str, Any]) -> dict[str, Any]:
-    """Read what a web page tells about itself."""
+    """Extract a web page's preview metadata."""
     with open(request["file"], "rb") as source:
         page = parse_page(source.read(), request["content_type"], request["url"])
     return msgspec.to_builtins(page)
 
 
 def _render_banner(request: dict[str, Any]) -> dict[str, Any]:
-    """Draw the image of a widget. The file is the guild's icon, or empty."""
+    """Draw a widget banner. The input file is the guild's icon, or empty."""
     from hearth.store.images.widget_banners import draw_banner
 
     icon = None
@@ -318,7 +318,7 @@ def _crop(image: Image.Image, crop: Crop) -> Image.Image:
 
 def _shrink(image: Image.Image, size: int, *, keep_gamut: bool) -> Image.Image:
     """Return an RGB or RGBA copy whose longer side is at most `size`."""
-    # Converting colors is cheaper afterwards, but palettes and color keys cannot be resampled.
+    # Converting colors is cheaper afterward, but palettes and color keys cannot be resampled.
     can_resample = image.mode in ("RGB", "RGBA", "L", "CMYK") and "transparency" not in image.info
     small = image.copy() if can_resample else to_rgb(image, keep_gamut=keep_gamut)
     small.thumbnail((size, size))

@@ -20,12 +20,10 @@ if TYPE_CHECKING:
 async def open_metadata(
     data: Path, address: str | None, fence: "FencingToken | None" = None
 ) -> SqlMetadataStore:
-    """Open the metadata of `data`. `address` is the setting `metadata`, None for SQLite.
+    """Open the metadata of `data`. `address` is the PostgreSQL URL, or None for SQLite.
 
-    `fence` is the slot that this node of a cluster owns.
-
-    Raises `StorageFullError`, `StorageOpenError`, and `StorageUnreachableError` if a database that
-    was used before is away.
+    `fence` is this node's fencing token in a cluster. Raises `StorageFullError`,
+    `StorageOpenError`, or `StorageUnreachableError` if a previously used database is down.
     """
     if address is None:
         return await SqlMetadataStore.open(data / METADATA_FILE)
@@ -49,7 +47,7 @@ async def open_metadata(
 
 
 async def open_metadata_readonly(data: Path, address: str | None) -> SqlMetadataStore:
-    """Open metadata that another process of this server has opened, for reading only."""
+    """Open read-only the metadata that another process of this server has open."""
     if address is None:
         return await SqlMetadataStore.open_readonly(
             SqliteEngine(data / METADATA_FILE, readonly=True)

@@ -1,4 +1,4 @@
-"""The base of the classes that answer the directory's reads."""
+"""The base class for metadata queries."""
 
 from typing import TypeVar
 
@@ -11,25 +11,25 @@ Row = TypeVar("Row", bound=Struct)
 
 
 class BaseQueries:
-    """Reads on one database.
+    """Queries on one database.
 
-    Each file of this folder derives a class for its resource, and `SqlMetadataStore` joins them.
-    Their public methods are described by the `MetadataStore` port (`hearth/core/ports/`).
+    Each module in `queries/` defines a subclass for its subject, and `SqlMetadataStore` combines
+    them. The ports document their public methods.
     """
 
     def __init__(self, database: Database) -> None:
         self._database = database
 
     async def _one(self, table: Table[Row], where: str, *parameters: Value) -> Row | None:
-        """Return the row of `table` for which `where` holds."""
+        """Return the row of `table` that matches `where`."""
         return await self._database.read(lambda c: table.one(c, where, parameters))
 
     async def _few(self, table: Table[Row], rest: str, *parameters: Value) -> list[Row]:
-        """Return a short answer; see `Table.few`."""
+        """Return a small result set; see `Table.few`."""
         return await self._database.read(lambda c: table.few(c, rest, parameters))
 
     async def _many(self, table: Table[Row], rest: str, *parameters: Value) -> list[Row]:
-        """Return a long answer; see `Table.many`."""
+        """Return a large result set; see `Table.many`."""
         return await self._database.read(lambda c: table.many(c, rest, parameters))
 
     async def _ids(self, column: str, source: str, *parameters: Value) -> list[int]:

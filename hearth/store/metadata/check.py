@@ -1,4 +1,4 @@
-"""Finds faults in the metadata, for `hearth admin check`."""
+"""Metadata consistency checks for `hearth admin check`."""
 
 from collections import defaultdict
 from collections.abc import Sequence
@@ -16,10 +16,10 @@ _BATCH_SIZE = 10_000
 
 
 def find_problems(connection: SqlConnection) -> list[str]:
-    """Return a sentence for each fault; none if all is well."""
+    """Return a message for each problem found."""
     problems = connection.check_integrity()
     if problems:
-        return problems  # The rest of a damaged file proves nothing.
+        return problems  # Further checks on a corrupt file are meaningless.
     problems += connection.check_foreign_keys()
     for table in TABLES:
         problems += _check_table(connection, table)
@@ -28,14 +28,14 @@ def find_problems(connection: SqlConnection) -> list[str]:
         try:
             problems += check(connection)
         except Exception:
-            # It stumbled over a row that is named above.
+            # Caused by a row that was already reported.
             if not broken:
                 raise
     return problems
 
 
 def _check_table(connection: SqlConnection, table: Table[Any]) -> list[str]:
-    """Name the rows with text that is not valid UTF-8, or not the JSON that the type needs."""
+    """Report rows with invalid UTF-8, or with JSON that does not match its type."""
     texts = table.text_columns
     keys = [connection.to_hex(name) if name in table.bytes_columns else name for name in table.key]
     order = ", ".join(table.key)

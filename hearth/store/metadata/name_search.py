@@ -1,7 +1,7 @@
-"""Finds names regardless of case and accents, alike in SQLite and PostgreSQL.
+"""Case- and accent-insensitive name search that behaves the same in SQLite and PostgreSQL.
 
-Neither database folds text as `core.text.words` does. So SQL compares the ASCII values, and Python
-the others. Nothing depends on how an earlier version folded a stored name.
+Neither database folds text like `core.text.words`, so SQL matches ASCII names and Python matches
+the rest. Nothing depends on how an earlier version folded a stored name.
 """
 
 from collections.abc import Callable, Sequence
@@ -23,9 +23,9 @@ def name_condition(
     parameters: Sequence[Value] = (),
     key: Callable[[str], str] = fold,
 ) -> tuple[str, list[Value]]:
-    """Return the condition that `column` has all `terms`, and its parameters.
+    """Return a condition that `column` contains all `terms`, and its parameters.
 
-    `source` is a FROM clause with a condition, in which `id` identifies the bearer of a name.
+    `source` is a FROM clause with a condition, in which `id` identifies the named entity.
     """
     wanted = [folded for term in terms if (folded := key(term.replace("\0", " ")))]
     if not wanted:

@@ -1,4 +1,4 @@
-"""Every table of the directory, and the writes that work alike for all of them."""
+"""The registry of metadata tables, and the writes common to all of them."""
 
 from collections.abc import Iterable
 from typing import Any
@@ -81,8 +81,8 @@ from hearth.store.metadata.queries.welcome import WELCOME_TABLES
 from hearth.store.metadata.tables import Table
 from hearth.store.sql.database import SqlConnection
 
-# A new stored type needs a row here, a Table in its resource's file, and a migration. Rows are
-# written in this order: a table that follows others (`Table`) stands below them.
+# A new stored type needs an entry here, a Table in its queries module, and a migration. Rows are
+# written in this order, so list each table after its `parents`.
 TABLES: tuple[Table[Any], ...] = (
     USERS,
     CREDENTIALS,
@@ -194,7 +194,7 @@ def write(connection: SqlConnection, save: Batches, delete: Batches) -> None:
 
 
 def max_id(connection: SqlConnection) -> int:
-    """Return the greatest stored ID that the server made; 0 at first."""
+    """Return the highest stored server-generated ID, or 0."""
     columns = [(table.name, column) for table in TABLES for column in table.ids]
     rows = [connection.one(f"SELECT max({column}) FROM {name}") for name, column in columns]  # noqa: S608
     return max(row[0] or 0 for row in rows if row)

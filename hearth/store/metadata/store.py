@@ -1,4 +1,4 @@
-"""The `MetadataStore` port on an SQL database, put together from the queries of each resource."""
+"""The SQL implementation of `MetadataStore`, composed of each subject's queries."""
 
 import asyncio
 from collections.abc import Iterable
@@ -108,7 +108,7 @@ class SqlMetadataStore(
     WebhookQueries,
     WelcomeQueries,
 ):
-    """The `MetadataStore` port, which describes each method. Each call is one transaction."""
+    """Implements the `MetadataStore` port. Each call is one transaction."""
 
     @classmethod
     async def open(cls, path: Path | str | None) -> "SqlMetadataStore":
@@ -121,7 +121,7 @@ class SqlMetadataStore(
 
     @classmethod
     async def open_engine(cls, engine: SqlEngine) -> "SqlMetadataStore":
-        """Open the database of any engine like `open`. Raises `StorageOpenError` too."""
+        """Like `open`, for any engine. Also raises `StorageOpenError`."""
 
         def initialize(connection: SqlConnection) -> None:
             migrate(connection, engine.keywords, load_migrations(engine.skipped_migrations))
@@ -130,7 +130,7 @@ class SqlMetadataStore(
 
     @classmethod
     async def open_readonly(cls, engine: SqlEngine) -> "SqlMetadataStore":
-        """Open a database for reading that another process has opened."""
+        """Open read-only a database that another process has open."""
         return cls(await asyncio.to_thread(Database, engine, lambda connection: None))
 
     async def commit(self, save: Iterable[Struct], delete: Iterable[Struct]) -> None:
@@ -155,7 +155,7 @@ class SqlMetadataStore(
         return await self._database.read(check.find_problems, consistent=True)
 
     def problem(self) -> str | None:
-        """Return why the database needs the operator, if it does."""
+        """Return the current alert message, if any."""
         return self._database.problem()
 
     def is_unavailable(self) -> bool:
@@ -166,11 +166,11 @@ class SqlMetadataStore(
         return await self._database.read(schema.max_id)
 
     def pause_writes(self) -> AbstractAsyncContextManager[None]:
-        """Hold writes during the block. Writes that were queued before it are durable then."""
+        """Flush queued writes, then block new ones for the duration of the block."""
         return self._database.pause_writes()
 
     async def open_snapshot(self) -> SqlSnapshot:
-        """Return a copy of the metadata that can begin at any moment."""
+        """Return a snapshot that is ready to begin."""
         return await asyncio.to_thread(self._database.open_snapshot)
 
     async def compact(self, reserve_bytes: int) -> None:

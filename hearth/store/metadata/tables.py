@@ -16,17 +16,17 @@ Stored = TypeVar("Stored", bound=Struct)
 
 
 class Table(Generic[Stored]):
-    """The table of one Struct type. It has a column for each field, with the field's name.
+    """Maps a Struct type to a table with one column per field.
 
-    Booleans are stored as 0 and 1, and tuples, lists and Structs as JSON text. Fields named in
-    `json` hold bytes that are JSON already; they are stored as text too.
+    Booleans are stored as 0 and 1; tuples, lists and Structs as JSON text. Fields listed in `json`
+    already hold encoded JSON and are stored as text too.
 
-    `delete_by` lists the columns that select the rows to delete, if these are not the whole key.
+    `delete_by` lists the columns that select rows to delete, if not the full key.
 
-    `parents` lists pairs of another table and the column here that holds its ID. A row is written
-    only while those other rows exist. This is for rows that are written some time after the event.
+    `parents` pairs other tables with the columns that reference them. A row is written only if its
+    parents still exist, which matters for deferred writes.
 
-    `monotonic` names a column that no save makes smaller: the row then stays as it is.
+    `monotonic` names a column that never decreases: a save that would lower it is ignored.
     """
 
     def __init__(
@@ -46,7 +46,7 @@ class Table(Generic[Stored]):
         self.key = tuple(key)
         self.columns = struct.__struct_fields__
         self.ids = tuple(ids)
-        """Columns with IDs that the server made, for `greatest_id`."""
+        """Columns with server-generated IDs, for `max_id`."""
         self._to_column, self._to_field = _conversions(struct, json)
         self._column_types = [_column_type(struct, name, json) for name in self.columns]
         self._parents = tuple(parents)
@@ -111,7 +111,7 @@ class Table(Generic[Stored]):
         return dict(self._to_field)[self.columns.index(column)](value)
 
     def save(self, connection: SqlConnection, structs: Sequence[Struct]) -> None:
-        """Insert `structs`, or replace the rows with their keys. The last one of a key counts."""
+        """Upsert `structs`. For duplicate keys, the last one wins."""
         rows = {tuple([getattr(struct, name) for name in self.key]): struct for struct in structs}
         for batch in _batches([self.to_row(row) for row in rows.values()]):
             connection.execute(
@@ -131,14 +131,14 @@ class Table(Generic[Stored]):
     def one(
         self, connection: SqlConnection, where: str, parameters: Sequence[Value] = ()
     ) -> Stored | None:
-        """Return the row for which `where` holds."""
+        """Return the row that matches `where`."""
         row = connection.one(f"{self._select_sql} WHERE {where}", parameters)
         return None if row is None else self.from_row(row)
 
     def few(
         self, connection: SqlConnection, rest: str, parameters: Sequence[Value] = ()
     ) -> list[Stored]:
-        """Return the rows of a short answer. `rest` follows "FROM" and the table's name."""
+        """Return a small result set. `rest` is the SQL after the table name."""
         return [
             self.from_row(row) for row in connection.all(f"{self._select_sql} {rest}", parameters)
         ]
@@ -146,7 +146,7 @@ class Table(Generic[Stored]):
     def many(
         self, connection: SqlConnection, rest: str, parameters: Sequence[Value] = ()
     ) -> list[Stored]:
-        """Return the rows of a long answer. The table must have no column of bytes."""
+        """Return a large result set. The table must not have binary columns."""
         rows: list[Row] = [*connection.bulk(self.columns, f"FROM {self.name} {rest}", parameters)]
         return [self.from_row(row) for row in rows]
 
@@ -163,7 +163,7 @@ class Table(Generic[Stored]):
         return found
 
     def _upsert(self, placeholders: Mapping[type, str], size: int) -> str:
-        """Return the statement that writes `size` rows. `placeholders` has a mark for each type."""
+        """Return the upsert for `size` rows. `placeholders` has one entry per column type."""
         source = _values([placeholders[kind] for kind in self._column_types], size)
         if self._parents:
             # SQL engines name the columns of VALUES column1, column2 and so on.
@@ -188,10 +188,10 @@ def _compile(expression: str) -> CodeType:
 
 
 _BATCH_SIZE = 64
-"""Rows in one statement.
+"""Rows per statement.
 
-sqlite3 releases the interpreter lock for each statement. Beside a busy event loop, getting the lock
-back can take milliseconds, so a few statements write many rows.
+sqlite3 releases the GIL for each statement, and reacquiring it next to a busy event loop can take
+milliseconds, so writes use few large statements.
 """
 
 
@@ -228,7 +228,7 @@ def _conversions(struct: type[Struct], json: Sequence[str]) -> tuple[Conversions
 
 
 def _field_type(struct: type[Struct], name: str) -> Any:
-    """Return the type of a field without its None."""
+    """Return a field's type with None removed."""
     kind = _hints(struct)[name]
     if get_origin(kind) in (Union, UnionType):
         (kind,) = [part for part in get_args(kind) if part is not type(None)]

@@ -1,4 +1,4 @@
-"""The interface of SQL engines, and the threads that run transactions on them."""
+"""The SQL engine interface, and the threads that run transactions."""
 
 import asyncio
 import os
@@ -26,10 +26,9 @@ Row = Sequence[Any]
 
 
 class CommitInDoubtError(Exception):
-    """The server disappeared during a commit, so nobody knows yet whether the commit took place.
+    """The connection was lost during a commit, so its outcome is not yet known.
 
-    `n` names the transaction for `SqlConnection.was_committed`, and `cause` is the error of the
-    engine.
+    `n` identifies the transaction for `SqlConnection.was_committed`; `cause` is the engine's error.
     """
 
     def __init__(self, n: int, cause: Exception) -> None:
@@ -37,7 +36,7 @@ class CommitInDoubtError(Exception):
         self.n = n
         self.cause = cause
         self.result: Any = None
-        """The result of the function whose transaction this is."""
+        """The return value of the transaction's function."""
 
 
 class SqlConnection(Protocol):
@@ -45,7 +44,7 @@ class SqlConnection(Protocol):
 
     @property
     def placeholders(self) -> Mapping[type, str]:
-        """The marks for parameters of the types int, str and bytes where no column tells them."""
+        """Typed placeholders for int, str and bytes, for use where no column implies the type."""
         ...
 
     def execute(self, sql: str, parameters: Sequence[Value] = ()) -> None:
@@ -57,7 +56,7 @@ class SqlConnection(Protocol):
         ...
 
     def all(self, sql: str, parameters: Sequence[Value] = ()) -> list[Row]:
-        """Return all rows of a short answer, which may contain bytes."""
+        """Return all rows of a small result set, which may contain bytes."""
         ...
 
     def bulk(
@@ -86,25 +85,22 @@ class SqlConnection(Protocol):
         ...
 
     def begin(self, write: bool) -> None:
-        """Open a transaction. One that only reads sees a single state of the data."""
+        """Begin a transaction. A read-only one sees a consistent snapshot."""
         ...
 
     def commit(self) -> None:
-        """Make the transaction durable and end it.
-
-        Raises `CommitInDoubtError` if the server disappears.
-        """
+        """Commit durably. Raises `CommitInDoubtError` if the connection is lost."""
         ...
 
     def was_committed(self, n: int) -> bool:
-        """Return whether a commit in doubt took place.
+        """Return whether an in-doubt transaction committed.
 
-        Raises `DatabaseUnavailableError` while nobody knows.
+        Raises `DatabaseUnavailableError` while that is still unknown.
         """
         ...
 
     def rollback(self) -> None:
-        """Undo the transaction, if one is open."""
+        """Roll back the open transaction, if any."""
         ...
 
     def set_foreign_keys(self, on: bool) -> None:
@@ -115,11 +111,11 @@ class SqlConnection(Protocol):
         ...
 
     def check_foreign_keys(self) -> list[str]:
-        """Return a sentence for each row that refers to a missing row."""
+        """Return a message for each foreign key violation."""
         ...
 
     def check_integrity(self) -> list[str]:
-        """Return a sentence for each fault in the engine's own structures."""
+        """Return a message for each corruption in the engine's own structures."""
         ...
 
     def close(self) -> None:
@@ -132,7 +128,7 @@ class SqlEngine(Protocol):
 
     @property
     def keywords(self) -> Mapping[str, str]:
-        """The engine's words for ID, BYTES, STRICT and others in a migration."""
+        """The engine's substitutions for ID, BYTES, STRICT and so on in migrations."""
         ...
 
     @property
@@ -150,25 +146,25 @@ class SqlEngine(Protocol):
         ...
 
     def translate_error(self, error: Exception) -> Exception:
-        """Return an error of `core/ports/errors.py` or `error`, by the engine's own code."""
+        """Map an engine error to a storage error, or return it unchanged."""
         ...
 
     def open_snapshot(self) -> "SqlSnapshot":
-        """Return a copy of the data that can begin at any moment."""
+        """Return a snapshot that is ready to begin."""
         ...
 
 
 class SqlSnapshot(Protocol):
-    """The data as they were when `begin` was called, until `close`."""
+    """A consistent view of the data from `begin` until `close`."""
 
     def begin(self) -> None:
-        """Fix the moment. Nobody may write meanwhile."""
+        """Take the snapshot. Writes must be paused during this call."""
         ...
 
     def copy(self, target: Path, checkpoint: Callable[[int], None]) -> None:
         """Write the data to the new SQLite file `target`.
 
-        `checkpoint` is called with the size of each piece, and may raise to stop the copy.
+        `checkpoint` is called with the size of each chunk, and may raise to stop the copy.
         """
         ...
 
@@ -178,10 +174,10 @@ class SqlSnapshot(Protocol):
 
 
 PendingRead = tuple[Callable[[SqlConnection], Any], "asyncio.Future[Any]"]
-"""A function that reads, and the future for its result."""
+"""A read function and the future for its result."""
 
 BatchLoader = Callable[[SqlConnection, list[K]], Mapping[K, T]]
-"""A function that reads the values of different keys."""
+"""A function that loads the values for several keys."""
 
 PendingKey = tuple[Any, "asyncio.Future[Any]"]
 """A key, and the future for its value."""
@@ -190,34 +186,33 @@ ReadOutcome = tuple["asyncio.Future[Any]", Any, BaseException | None]
 """A future, with its value or its error."""
 
 MAX_BATCH_KEYS = 64
-"""Maximum keys in one call of such a function."""
+"""Maximum keys per `BatchLoader` call."""
 
 MAX_CONSISTENT_BATCH_KEYS = 16
-"""The same with `one_moment`. Such a key has many rows, and each waits for all others."""
+"""The limit for consistent reads, where each key has many rows and waits for the whole batch."""
 
 READS_PER_TASK = 16
-"""Reads that a thread does before it answers."""
+"""Reads that a thread runs before returning their results."""
 
 MAX_SHORT_READ_STREAK = 4
-"""Maximum groups of short reads that go before a waiting long one."""
+"""Maximum batches of short reads that may overtake a waiting long one."""
 
 _IN_DOUBT_POLL_INTERVAL_S = 0.25
-"""Seconds between two questions about a commit in doubt."""
 
 
 class TransactionMode(Enum):
     """The kind of transaction that a function gets."""
 
-    AUTOCOMMIT = auto()  # read, each statement by itself
-    READ = auto()  # read, all statements at one moment
+    AUTOCOMMIT = auto()  # read in autocommit mode
+    READ = auto()  # read from one snapshot
     WRITE = auto()
 
 
 class Database:
-    """A thread for writing, and a thread for each reading connection of the engine.
+    """One writer thread, plus one thread per read connection.
 
-    They run the functions given to `write` and `read`. If a function raises an error, its
-    transaction is undone and the caller gets the error, translated by `SqlEngine.translate_error`.
+    They run the functions passed to `write` and `read`. If a function raises, its transaction is
+    rolled back and the caller gets the error, translated by `SqlEngine.translate_error`.
     """
 
     def __init__(
@@ -248,18 +243,18 @@ class Database:
         )
         self._write_pool = self._read_pool = _create_pool([writing])
         self._pending_reads: list[PendingRead] = []
-        """Reads that begin with the next step of the event loop."""
+        """Reads to dispatch on the next event loop iteration."""
         self._pending_keys: dict[
             tuple[BatchLoader[Any, Any], TransactionMode], list[PendingKey]
         ] = {}
-        """The same for `read_batched`. While all threads work, these wait for further keys."""
+        """The same for `read_batched`. Keys accumulate while all threads are busy."""
         self._short, self._long = deque[list[PendingRead]](), deque[list[PendingRead]]()
-        """Reads that wait for a thread, without and with `one_moment`. Short ones go first."""
+        """Queued plain and consistent reads. The short, plain ones go first."""
         self._short_streak = 0
         self._queue_lock = threading.Lock()
         self._is_scheduled = False
         self._free_threads = max(1, len(reading))
-        """Threads without such reads. The number is negative if reads wait for a thread."""
+        """Idle reader threads. Negative while reads are queued."""
         if reading:
             self._reader = ThreadPoolExecutor(len(reading), "sql-read")
             self._read_pool = _create_pool(reading)
@@ -267,7 +262,7 @@ class Database:
     async def write(self, fn: Callable[[SqlConnection], T]) -> T:
         """Return the result of `fn` once its transaction is durable. Writes run in order.
 
-        A cancelled caller does not learn whether the transaction took place.
+        A canceled caller does not learn whether the transaction succeeded.
         """
         try:
             return await asyncio.wrap_future(
@@ -293,7 +288,7 @@ class Database:
             return await asyncio.wrap_future(
                 self._reader.submit(self._run, self._read_pool, fn, TransactionMode.READ)
             )
-        # Each statement can wait for the interpreter lock, so BEGIN is used only if needed.
+        # Every statement may wait for the GIL, so skip BEGIN unless it is needed.
         future = self._schedule_read()
         self._pending_reads.append((fn, future))
         return await future
@@ -301,10 +296,9 @@ class Database:
     async def read_batched(
         self, fn: BatchLoader[K, T], key: K, *, consistent: bool = False
     ) -> T | None:
-        """Return the result of `fn` for one key, or None if it has none; see `read`.
+        """Return the result of `fn` for one key, or None if there is none; see `read`.
 
-        One call of `fn` serves all who ask in the same step of the event loop, or while no thread
-        is free.
+        Keys requested in the same loop iteration, or while no thread is free, share one call.
         """
         future, mode = (
             self._schedule_read(),
@@ -319,7 +313,7 @@ class Database:
             return (await self.read(lambda c: fn(c, [key]), consistent=consistent)).get(key)
 
     def _schedule_read(self) -> "asyncio.Future[Any]":
-        """Return the future for a read that begins with the next step of the event loop."""
+        """Schedule a read for the next event loop iteration, and return its future."""
         loop = asyncio.get_running_loop()
         if not self._is_scheduled:
             self._is_scheduled = True
@@ -328,7 +322,7 @@ class Database:
 
     @asynccontextmanager
     async def pause_writes(self) -> AsyncGenerator[None]:
-        """Hold writes during the block. Writes that were queued before it are durable then."""
+        """Flush queued writes, then block new ones for the duration of the block."""
         loop = asyncio.get_running_loop()
         reached: asyncio.Future[None] = loop.create_future()
         resumed = threading.Event()
@@ -349,11 +343,11 @@ class Database:
         return self._write_health.problem() or self._read_health.problem()
 
     def open_snapshot(self) -> SqlSnapshot:
-        """Return a copy of the data for a backup. Connecting blocks: call this in a thread."""
+        """Return a snapshot for a backup. Connecting blocks: call this in a thread."""
         return self._engine.open_snapshot()
 
     def _dispatch_reads(self, loop: asyncio.AbstractEventLoop, *, all_keys: bool = False) -> None:
-        """Hand the reads of one step of the event loop to threads, a few at a time.
+        """Dispatch this loop iteration's reads to threads in small batches.
 
         Waking a thread costs more than a short read.
         """
@@ -377,7 +371,7 @@ class Database:
             self._submit(loop)
 
     def _submit(self, loop: asyncio.AbstractEventLoop) -> None:
-        """Let a thread do the next reads that wait."""
+        """Submit the next queued reads to a thread."""
         try:
             self._reader.submit(self._run_reads, loop)
         except RuntimeError as closed:
@@ -386,7 +380,7 @@ class Database:
             self._free_threads -= 1
 
     def _next(self) -> tuple[list[PendingRead], TransactionMode]:
-        """Return the next reads. After a takeover, hundreds of guilds can wait to be loaded."""
+        """Return the next reads. After a failover, hundreds of guilds can wait to be loaded."""
         with self._queue_lock:
             if self._short and not (self._long and self._short_streak >= MAX_SHORT_READ_STREAK):
                 self._short_streak += bool(self._long)
@@ -411,13 +405,13 @@ class Database:
             self._dispatch_reads(loop, all_keys=True)
 
     async def close(self) -> None:
-        """Finish what is queued, then close every connection. May be called again."""
+        """Finish what is queued, then close every connection. Idempotent."""
         loop = asyncio.get_running_loop()
         self._dispatch_reads(loop, all_keys=True)
         await loop.run_in_executor(None, self._close)
 
     async def _was_committed(self, n: int) -> bool:
-        """Wait until the engine knows whether a commit took place; False if this closes before."""
+        """Wait for the outcome of an in-doubt commit. Return False if closed first."""
         while True:
             try:
                 query = self._writer.submit(
@@ -429,7 +423,7 @@ class Database:
                 return await asyncio.wrap_future(query)
             except DatabaseUnavailableError:
                 await asyncio.sleep(_IN_DOUBT_POLL_INTERVAL_S)
-            except RuntimeError:  # No thread takes work any more.
+            except RuntimeError:  # The executor has shut down.
                 return False
 
     def _run(
@@ -510,7 +504,7 @@ def _batch_read(
 
 def _resolve(outcomes: Iterable[ReadOutcome]) -> None:
     for future, value, error in outcomes:
-        if future.done():  # The caller was cancelled.
+        if future.done():  # The caller was canceled.
             continue
         if error is None:
             future.set_result(value)

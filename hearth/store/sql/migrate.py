@@ -1,4 +1,4 @@
-"""Migrates a database to the schema of this version, or refuses it."""
+"""Migrates a database to the schema of this version, or rejects it."""
 
 import re
 from collections.abc import Iterator, Mapping, Sequence, Set
@@ -16,7 +16,7 @@ _SET = "hearth"
 
 
 class UnknownMigrationError(StorageOpenError):
-    """A newer version has changed this database. The text is a sentence for the operator."""
+    """A newer version has migrated this database. The message is meant for the operator."""
 
 
 class Migration(NamedTuple):
@@ -97,9 +97,9 @@ def rebuild_schema(
 
 
 def split_statements(sql: str, keywords: Mapping[str, str]) -> Iterator[str]:
-    """Yield the statements of a migration without comments, and with the engine's own words.
+    """Yield a migration's statements, with comments removed and keywords substituted.
 
-    A statement ends at a line that ends with a semicolon, so no string may contain such a line.
+    A statement ends at a line ending in a semicolon, so no string may contain such a line.
     """
     statement = ""
     for line in sql.splitlines():

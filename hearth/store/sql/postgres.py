@@ -1,6 +1,6 @@
-"""The SQL engine PostgreSQL, version 15 or later, by the driver psycopg.
+"""The PostgreSQL engine (version 15 or later), built on psycopg.
 
-All differences between the engines' SQL are in this file and in `sqlite.py`.
+All SQL dialect differences live here and in `sqlite.py`.
 """
 
 import re
@@ -43,41 +43,37 @@ from hearth.store.sql.postgres_copy import (
 from hearth.store.sql.postgres_errors import classify
 
 _FETCH_SIZE = 500
-"""Rows that the driver decodes at a time. The event loop cannot run meanwhile."""
+"""Rows decoded per fetch. Decoding blocks the event loop."""
 
 
 class PostgresConnection:
-    """`Connection` on a line that comes back after failures.
+    """`SqlConnection` that reconnects after failures.
 
-    A transaction belongs to one wire: if the wire is lost, the transaction fails as a whole.
+    A transaction is bound to one raw connection, and fails as a whole if that is lost.
     """
 
     placeholders: Mapping[type, str] = {int: "?::bigint", str: "?::text", bytes: "?::bytea"}
 
     def __init__(self, reconnector: Reconnector, claim: DatabaseClaim | None = None) -> None:
-        """`claim` belongs to the connection that writes."""
+        """Only the write connection has a `claim`."""
         self._reconnector = reconnector
         self._claim = claim
         self.raw: RawConnection | None = None
-        """The wire of the open transaction."""
+        """The raw connection of the open transaction."""
         self._n = 0
 
     def execute(self, sql: str, parameters: Sequence[Value] = ()) -> None:
-        """Run a statement that returns no rows."""
         self._run(sql, parameters)
 
     def one(self, sql: str, parameters: Sequence[Value] = ()) -> Row | None:
-        """Return the first row."""
         return self._run(sql, parameters).fetchone()
 
     def all(self, sql: str, parameters: Sequence[Value] = ()) -> list[Row]:
-        """Return all rows of a short answer, which may contain bytes."""
         return self._run(sql, parameters).fetchall()
 
     def bulk(
         self, columns: Sequence[str], source: str, parameters: Sequence[Value] = ()
     ) -> list[list[Any]]:
-        """Return the rows of SELECT `columns` `source`."""
         cursor = self._run(f"SELECT {', '.join(columns)} {source}", parameters)
         found: list[list[Any]] = []
         while rows := cursor.fetchmany(_FETCH_SIZE):
@@ -85,24 +81,19 @@ class PostgresConnection:
         return found
 
     def in_condition(self, column: str, values: Iterable[int]) -> tuple[str, Value]:
-        """Return the condition that `column` is one of `values`, and its parameter."""
         return f"{column} = ANY (?::bigint[])", _array(values)
 
     def table(self, **columns: Sequence[int]) -> tuple[str, list[Value]]:
-        """Return a subquery with these columns of equal length, and its parameters."""
         chosen = ", ".join(f"unnest(?::bigint[]) AS {name}" for name in columns)
         return f"(SELECT {chosen})", [_array(column) for column in columns.values()]
 
     def non_ascii(self, column: str) -> str:
-        """Return the condition that a text has characters outside ASCII."""
         return f"octet_length({column}) > length({column})"
 
     def to_hex(self, column: str) -> str:
-        """Return the expression for a column of bytes as hexadecimal text."""
         return f"upper(encode({column}, 'hex'))"
 
     def begin(self, write: bool) -> None:
-        """Open a transaction. One that only reads sees a single state of the data."""
         self.raw = self._reconnector.get()
         if not write:
             self._run("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY", prepare=False)
@@ -119,11 +110,6 @@ class PostgresConnection:
                 )
 
     def commit(self) -> None:
-        """Make the transaction durable and end it.
-
-        Raises `CommitInDoubtError` if the server disappears before it confirms the commit of a
-        write.
-        """
         raw, claim = self.raw, self._claim
         assert raw is not None
         if claim is not None:
@@ -143,16 +129,11 @@ class PostgresConnection:
             raise RuntimeError("the transaction was undone")
 
     def was_committed(self, n: int) -> bool:
-        """Return whether a commit in doubt took place.
-
-        Raises `DatabaseUnavailableError` while nobody knows.
-        """
         self._reconnector.get()
         assert self._claim is not None
         return self._claim.pop_outcome(n)
 
     def rollback(self) -> None:
-        """Undo the transaction, if one is open."""
         raw, self.raw, self._n = self.raw, None, 0
         if raw is None or raw.closed:
             return
@@ -177,7 +158,6 @@ class PostgresConnection:
         return []
 
     def close(self) -> None:
-        """Close the connection. No transaction may be open."""
         self._reconnector.close()
 
     def _run(
@@ -199,7 +179,7 @@ class PostgresConnection:
             raise
 
     def _discard_if_broken(self, raw: RawConnection, error: psycopg.Error) -> None:
-        """Give up a wire that an error has made useless."""
+        """Discard the raw connection if an error has broken it."""
         useless = (errors.ReadOnlySqlTransaction, errors._WaitTimeout)  # pyright: ignore[reportPrivateUsage]
         if raw.closed or isinstance(error, useless):
             self._reconnector.discard(raw, describe_error(error))
@@ -257,21 +237,20 @@ class PostgresEngine:
             return PostgresConnection(Reconnector(parameters, lambda raw: None))
         except psycopg.Error as error:
             text = (
-                f"Hearth cannot use {describe_database(parameters)}: {describe_error(error)}. Check metadata in"
-                " section [storage], and run `hearth doctor database`."
+                f"Hearth cannot use {describe_database(parameters)}: {describe_error(error)}. Check"
+                " metadata in section [storage], and run `hearth doctor database`."
             )
             if classify(error) is FailureKind.TEMPORARY:
                 raise StorageUnreachableError(text, "metadata") from error
             raise StorageOpenError(text) from error
 
     def open_snapshot(self) -> PostgresSnapshot:
-        """Return a copy of the data that can begin at any moment."""
         return PostgresSnapshot(self._read_params)
 
     def load_sqlite(self, source: Path, *, overwrite: bool = False) -> None:
-        """Fill the empty database with an SQLite file of any version, whole or not at all.
+        """Atomically load an SQLite file of any version into the empty database.
 
-        With `overwrite`, replace what the database has. Raises `StorageOpenError`.
+        With `overwrite`, replace existing data. Raises `StorageOpenError`.
         """
         create_sqlite(source)
         connection = self.connect(write=True)
@@ -301,7 +280,7 @@ class PostgresEngine:
         tables: Sequence[str],
         before_commit: Callable[[PostgresConnection], None],
     ) -> None:
-        """Replace `tables` by the SQLite file `source` with its earlier `schema`, all at once.
+        """Atomically replace `tables` with the SQLite file `source` and its older `schema`.
 
         `before_commit` runs in the same transaction. Raises `StorageOpenError`.
         """
@@ -317,17 +296,20 @@ class PostgresEngine:
             except (psycopg.Error, CommitInDoubtError) as error:
                 database = describe_database(self._write_params)
                 raise StorageOpenError(
-                    f"The rollback of {database} failed: {describe_error(error)}. Run the command again."
+                    f"The rollback of {database} failed: {describe_error(error)}. Run the command"
+                    " again."
                 ) from error
 
     def translate_error(self, error: Exception) -> Exception:
-        """Return an error of the ports for an error of PostgreSQL, else `error`."""
         if isinstance(error, errors.UniqueViolation | errors.ForeignKeyViolation):
             return ConflictError(str(error))
         if isinstance(error, errors.NumericValueOutOfRange):
             return OverflowError(str(error))  # As sqlite3 raises it.
         if isinstance(error, errors.DiskFull):
-            text = f"The disk of {describe_database(self._write_params)} is full: {describe_error(error)}."
+            text = (
+                f"The disk of {describe_database(self._write_params)} is full:"
+                f" {describe_error(error)}."
+            )
             return StorageFullError(text)
         failure = classify(error)
         if failure is FailureKind.ITEM:
@@ -339,7 +321,7 @@ class PostgresEngine:
 
 @lru_cache(4096)
 def number_placeholders(sql: str) -> bytes:
-    """Return a statement with PostgreSQL's marks: `?` becomes $1, $2 and so on, and `?1` $1."""
+    """Convert placeholders for PostgreSQL: `?` becomes $1, $2 and so on, and `?1` becomes $1."""
     numbers = count(1)
 
     def mark(found: re.Match[str]) -> str:

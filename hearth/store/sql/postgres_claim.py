@@ -11,23 +11,24 @@ from hearth.core.ports.errors import StorageOpenError
 from hearth.store.sql.postgres_connection import RawConnection, describe_database, shares_sessions
 
 MIN_VERSION = 15
-"""The oldest version of PostgreSQL that works."""
+"""The oldest supported PostgreSQL version."""
 
 ADVISORY_LOCK = 0x4865_6172_7468_0001
-"""The advisory lock that one server holds. It ends with the connection that writes."""
+"""The server's advisory lock, released when its write connection closes."""
 
 _HOLDS_LOCK = f"""l.locktype = 'advisory' AND l.granted AND l.database =
     (SELECT oid FROM pg_database WHERE datname = current_database())
-    AND l.classid::bigint = {ADVISORY_LOCK >> 32} AND l.objid::bigint = {ADVISORY_LOCK & 0xFFFF_FFFF}"""  # noqa: S608
+    AND l.classid::bigint = {ADVISORY_LOCK >> 32}
+    AND l.objid::bigint = {ADVISORY_LOCK & 0xFFFF_FFFF}"""  # noqa: S608
 
 TERMINATE_HOLDER_SQL = f"SELECT pg_terminate_backend(l.pid) FROM pg_locks l WHERE {_HOLDS_LOCK}"  # noqa: S608
-"""Ends the connection that holds the lock, with its transaction."""
+"""Terminates the lock holder's connection and transaction."""
 
 SESSIONS_NOTE = "sessions"
-"""The name of the note in which the owner of a cluster leaves sessions to the next owner."""
+"""The note in which a cluster leader hands its sessions over to the next leader."""
 
 _LOCK_TIMEOUT_S = 3.0
-"""Seconds to wait for the lock of a server that is just stopping."""
+"""How long to wait for a stopping server to release the lock."""
 
 _SERVER_INFO_SQL = """
 SELECT current_setting('server_version_num')::int, current_setting('server_version'),
@@ -38,7 +39,7 @@ FROM pg_database WHERE datname = current_database()
 
 
 def find_database_problems(raw: RawConnection, parameters: dict[str, Any]) -> list[tuple[str, str]]:
-    """Return everything that keeps Hearth from using this database: what is wrong, what to do."""
+    """Return each problem that prevents using this database, with its remedy."""
     row = raw.execute(_SERVER_INFO_SQL).fetchone()
     assert row is not None
     number, version, encoding, standby, schema, user, may_create = row
@@ -46,7 +47,10 @@ def find_database_problems(raw: RawConnection, parameters: dict[str, Any]) -> li
     name = parameters.get("dbname") or "hearth"
     problems: list[tuple[str, str]] = []
     if number < MIN_VERSION * 10_000:
-        text = f"The server of {database} is version {version}, and Hearth needs {MIN_VERSION} or later."
+        text = (
+            f"The server of {database} is version {version}, and Hearth needs {MIN_VERSION} or"
+            " later."
+        )
         problems.append((text, "Upgrade PostgreSQL, or change metadata in section [storage]."))
     if encoding != "UTF8":
         text = f"Texts in {database} have the encoding {encoding}, and Hearth needs UTF8."
@@ -66,9 +70,9 @@ def find_database_problems(raw: RawConnection, parameters: dict[str, Any]) -> li
 
 
 class FencingToken(Struct, frozen=True):
-    """The slot of a cluster that this node owns, and the epoch in which it does.
+    """The cluster slot that this node holds, and its epoch.
 
-    If another node takes the slot, this one writes nothing more.
+    Once another node takes the slot, this node can no longer write.
     """
 
     slot: int
@@ -76,16 +80,16 @@ class FencingToken(Struct, frozen=True):
 
     @property
     def condition(self) -> str:
-        """Return the SQL condition that the epoch is still valid. It stays so in a transaction."""
+        """Return an SQL condition that the epoch is current. It holds for the transaction."""
         row = f"SELECT 1 FROM hearth_places WHERE slot = {self.slot} AND epoch = {self.epoch}"  # noqa: S608
         return f"EXISTS ({row} FOR SHARE)"
 
 
 class DatabaseClaim:
-    """The right of one data directory to use a database.
+    """A data directory's exclusive claim on a database.
 
-    The table `hearth_server` has one row: the ID of the data directory, and the number of the last
-    transaction. The number tells after a failure whether a commit took place.
+    The single row of `hearth_server` holds the directory's ID and the last transaction number.
+    After a failure, that number shows whether a commit succeeded.
     """
 
     def __init__(
@@ -97,10 +101,10 @@ class DatabaseClaim:
         save_id: Callable[[], None],
         fence: FencingToken | None = None,
     ) -> None:
-        """`id` names the data directory. `new` says that it has no data yet. `fence` is the slot
-        that this server owns in a cluster.
+        """`id` identifies the data directory, and `new` means that it has no data yet.
 
-        `save_id` is called before an empty database gets this ID, and stores the ID durably.
+        `fence` is this node's fencing token in a cluster. `save_id` must persist the ID; it is
+        called before an empty database is tagged with it.
         """
         self._parameters = parameters
         self._id = id
@@ -112,7 +116,7 @@ class DatabaseClaim:
         self._outcomes: dict[int, bool] = {}
 
     def acquire(self, raw: RawConnection) -> None:
-        """Claim the database for this connection. Raises `StorageOpenError` with a sentence."""
+        """Claim the database for this connection. Raises `StorageOpenError`."""
         for text, remedy in find_database_problems(raw, self._parameters):
             raise StorageOpenError(f"{text} {remedy}")
         self._lock(raw)
@@ -136,13 +140,14 @@ class DatabaseClaim:
         return self._n, statement
 
     def set_in_doubt(self, n: int | None) -> None:
-        """Remember the transaction that is being committed. If the connection is lost meanwhile,
-        `acquire` finds out whether the transaction took place.
+        """Record the transaction being committed.
+
+        If the connection is lost, `acquire` determines its outcome.
         """
         self._in_doubt = n
 
     def pop_outcome(self, n: int) -> bool:
-        """Return whether a doubtful transaction took place. Call this once, after `acquire`."""
+        """Return whether an in-doubt transaction committed. Call once, after `acquire`."""
         return self._outcomes.pop(n)
 
     def _lock(self, raw: RawConnection) -> None:
@@ -160,19 +165,19 @@ class DatabaseClaim:
         while not _scalar(raw, f"SELECT pg_try_advisory_lock({ADVISORY_LOCK})"):
             if time.monotonic() > deadline:
                 raise StorageOpenError(
-                    f"Another Hearth{_describe_holder(raw)} uses {database}. Stop that server, or name another"
-                    " database in metadata in [storage]. If its machine has crashed, try again in"
-                    " 30 seconds."
+                    f"Another Hearth{_describe_holder(raw)} uses {database}. Stop that server, or"
+                    " name another database in metadata in [storage]. If its machine has crashed,"
+                    " try again in 30 seconds."
                 )
             time.sleep(0.1)
 
     def _terminate_previous_leader(self, raw: RawConnection, fence: FencingToken) -> None:
-        """End the connection of the node that owned the slot before. Its machine may be gone."""
+        """Terminate the previous leader's connection. Its machine may be gone."""
         database = describe_database(self._parameters)
         if not _scalar(raw, f"SELECT {fence.condition}"):
             raise StorageOpenError(f"Another node of this cluster writes to {database} now.")
         if _scalar(raw, "SELECT to_regclass('hearth_server') IS NOT NULL"):
-            # A server that is no node of this cluster has another ID, and keeps its connection.
+            # A server outside this cluster has a different ID, and keeps its connection.
             ours = "EXISTS (SELECT 1 FROM hearth_server WHERE id = %s)"
             raw.execute(f"{TERMINATE_HOLDER_SQL} AND {ours}".encode(), (self._id,))
 
@@ -201,8 +206,8 @@ class DatabaseClaim:
             row = (self._id, 0)
         if row[0] != self._id:
             raise StorageOpenError(
-                f"Another data directory belongs to {database}. Start Hearth with that directory, or"
-                " name an empty database in metadata in [storage]."
+                f"Another data directory belongs to {database}. Start Hearth with that directory,"
+                " or name an empty database in metadata in [storage]."
             )
         self._new = False
         return row[1]

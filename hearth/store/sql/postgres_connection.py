@@ -1,4 +1,4 @@
-"""A connection to PostgreSQL that comes back after a failure, and never waits without a limit."""
+"""PostgreSQL connections with automatic reconnection and bounded waits."""
 
 import logging
 import select
@@ -22,37 +22,37 @@ from hearth.store.sql.postgres_errors import classify
 logger = logging.getLogger(__name__)
 
 STATEMENT_TIMEOUT_S = 30.0
-"""Seconds after which the server ends a statement. Migrations and copies have no such limit."""
+"""Server-side statement timeout. Migrations and copies are exempt."""
 
 RESPONSE_TIMEOUT_S = 35.0
-"""Seconds after which a server that does not answer a statement counts as lost."""
+"""Client-side timeout, after which the connection counts as lost."""
 
 LONG_RESPONSE_TIMEOUT_S = 6 * 3_600.0
 """The same for migrations and copies."""
 
 CONNECT_TIMEOUT_S = 3
-"""Seconds for connecting to one host of the address."""
+"""Connect timeout per host."""
 
 PROBE_DELAY_S = 1.0
-"""Seconds without an answer after which all hosts are probed, if the address has several."""
+"""With several hosts, probe them all after this long without a response."""
 
 PROBE_TIMEOUT_S = 2
-"""Seconds for the hosts to answer a probe, and the minimum interval between two probes."""
+"""Probe timeout, and the minimum interval between probes."""
 
 RECONNECT_GRACE_S = 1.0
-"""Seconds after a loss in which calls wait for the new connection. Later calls fail at once."""
+"""After a disconnect, calls wait this long for a new connection. Later calls fail fast."""
 
 MIN_RETRY_DELAY_S, MAX_RETRY_DELAY_S = 0.1, 2.0
-"""Seconds between attempts to connect: the first pause, and the last."""
+"""Bounds of the reconnect backoff."""
 
 _MAX_IDLE_READS = 100
-"""Maximum reads from an idle connection. A server that says more than this is broken."""
+"""Maximum reads when draining an idle connection. A server that sends more is broken."""
 
 RETRY_AFTER_S = 5
-"""Seconds after which clients should repeat a refused call."""
+"""The retry delay suggested to clients."""
 
-# The system notices within 5 s that the other machine is gone. The server does the same, so that it
-# soon gives up the lock of a Hearth whose machine is gone.
+# Keepalives detect a dead peer within 5 s. PostgreSQL does the same, so that it promptly releases
+# the lock of a dead Hearth machine.
 _KEEPALIVE_OPTIONS: dict[str, Any] = {
     "keepalives_idle": 2,
     "keepalives_interval": 1,
@@ -76,10 +76,10 @@ Host = tuple[str, int]
 """A name and a port."""
 
 _primaries: dict[object, Host] = {}
-"""The host that this process reached last, for each list of hosts.
+"""The host last reached, per host list.
 
-A silent host before it would cost each new connection `CONNECT_TIMEOUT_S`, and a new owner opens
-several.
+An unresponsive host ahead of it would cost every new connection `CONNECT_TIMEOUT_S`, and a new
+leader opens several.
 """
 
 
@@ -87,7 +87,7 @@ _REPLACED = "another host accepts writes now"
 
 
 ServerId = tuple[str, str]
-"""The timeline of a server, which each promotion raises, and the time of its start."""
+"""A server's timeline, which each promotion increments, and its start time."""
 
 _SERVER_ID_SQL = """
 SELECT CASE WHEN pg_is_in_recovery() THEN ''
@@ -97,11 +97,11 @@ SELECT CASE WHEN pg_is_in_recovery() THEN ''
 
 
 class PrimaryProber:
-    """Finds out which servers of a list of hosts accept writes. All connections share the result.
+    """Finds which of several hosts accept writes. All connections share the result.
 
-    The kernel of a server that hangs still acknowledges packets, so TCP notices nothing. A server
-    is known by the time of its start, because several hosts can lead to the same server. A former
-    primary that wakes up accepts writes too, but its timeline is older.
+    A hung server's kernel still acknowledges packets, so TCP notices nothing. Servers are
+    identified by start time, because several hosts can lead to the same one. A former primary that
+    wakes up also accepts writes, but has an older timeline.
     """
 
     def __init__(self) -> None:
@@ -159,13 +159,13 @@ _probes: dict[object, PrimaryProber] = {}
 
 
 class RawConnection(psycopg.Connection[Any]):
-    """A connection whose every wait ends after `timeout_s`, or once its server is replaced."""
+    """A connection whose waits end after `timeout_s`, or when its server is replaced."""
 
     timeout_s = RESPONSE_TIMEOUT_S
     _probes: PrimaryProber | None = None
 
     def wait(self, gen: Any, interval: float = 0.1, timeout: float | None = None) -> Any:
-        """Wait as psycopg does, but never without a limit."""
+        """Like psycopg's `wait`, but always with a timeout."""
         if self._probes is not None:
             gen = self._watched(gen, self._probes)
         return super().wait(gen, interval, self.timeout_s if timeout is None else timeout)
@@ -178,20 +178,20 @@ class RawConnection(psycopg.Connection[Any]):
         probes.timeline = max(probes.timeline, self._server[0])
 
     def read_server_id(self, timeout_s: float) -> ServerId:
-        """Return what tells the server apart from others."""
+        """Return the server's identity."""
         usual_s, self.timeout_s = self.timeout_s, timeout_s
         ((timeline, started),) = self.execute(_SERVER_ID_SQL).fetchall()
         self.timeout_s = usual_s
         return timeline, started
 
     def is_replaced(self) -> bool:
-        """Return whether another server accepts writes, and the server of this wire does not."""
+        """Return whether another server accepts writes and this connection's server does not."""
         return self._probes is not None and self._probes.is_replaced(self._server, self._since)
 
     def _watched(
         self, steps: Generator[Any, Any, Any], probes: PrimaryProber
     ) -> Generator[Any, Any, Any]:
-        """Run the steps of psycopg, which get a false value after each interval of silence."""
+        """Drive a psycopg generator, which receives a falsy value after each silent interval."""
         last_activity = time.monotonic()
         try:
             wanted = next(steps)
@@ -207,16 +207,16 @@ class RawConnection(psycopg.Connection[Any]):
             return done.value
 
     def allow_long_statements(self, on: bool) -> None:
-        """Allow or end long statements."""
+        """Lift or restore the statement timeout."""
         self.timeout_s = LONG_RESPONSE_TIMEOUT_S if on else RESPONSE_TIMEOUT_S
         limit_ms = 0 if on else int(STATEMENT_TIMEOUT_S * 1000)
         self.execute(f"SET statement_timeout = {limit_ms}".encode())
 
 
 def parse_postgres_url(address: str, name: str) -> dict[str, Any]:
-    """Return the parameters of an address. `name` tells this connection apart at the server.
+    """Return the connection parameters for a URL. `name` labels the connection on the server.
 
-    Raises `StorageOpenError` with a text that contains no part of the address.
+    Raises `StorageOpenError`. The message never quotes the URL, which may contain a password.
     """
     try:
         given = conninfo_to_dict(address)
@@ -238,7 +238,7 @@ def parse_postgres_url(address: str, name: str) -> dict[str, Any]:
 
 
 def connect(parameters: dict[str, Any], lost: Host | None = None) -> RawConnection:
-    """Return a new connection. The host `lost` is tried last. Raises the errors of psycopg."""
+    """Return a new connection. The host `lost` is tried last. Raises psycopg errors."""
     key = _hosts_key(parameters)
     ordered = order_hosts(parameters, _primaries.get(key), lost)
     raw = RawConnection.connect(make_conninfo("", **ordered), autocommit=True)
@@ -248,7 +248,7 @@ def connect(parameters: dict[str, Any], lost: Host | None = None) -> RawConnecti
         raw.prepared_max = 256
         # One type for all numbers, so that a statement is prepared once.
         raw.adapters.register_dumper(int, Int8Dumper)
-        # Sums of numbers with 64 bits are of this type.
+        # Sums of 64-bit integers have this type.
         raw.adapters.register_loader("numeric", IntLoader)
         if _split_hosts(parameters):
             raw.watch(parameters)
@@ -312,13 +312,13 @@ def shares_sessions(raw: RawConnection, parameters: dict[str, Any]) -> bool:
 
 
 def describe_database(parameters: dict[str, Any]) -> str:
-    """Return the host and the database of an address for people."""
+    """Return a URL's host and database for display."""
     host = parameters.get("host") or parameters.get("hostaddr") or "this machine"
     return f"the PostgreSQL database {parameters.get('dbname') or '(default)'} on {host}"
 
 
 def describe_error(error: BaseException) -> str:
-    """Return an error of the server in one line."""
+    """Format a server error as one line."""
     lines = [line.strip() for line in str(error).splitlines() if line.strip()]
     return (lines[0] if lines else type(error).__name__).rstrip(".")
 
@@ -329,9 +329,9 @@ class Reconnector:
     def __init__(
         self, parameters: dict[str, Any], prepare: Callable[[RawConnection], None]
     ) -> None:
-        """Connect. `prepare` is called with each new connection, and may refuse it by an error.
+        """Connect. `prepare` is called with each new connection, and may reject it by an error.
 
-        Raises the errors of psycopg and of `prepare`.
+        Raises psycopg errors and of `prepare`.
         """
         self._parameters = parameters
         self._host: Host | None = None
@@ -349,7 +349,7 @@ class Reconnector:
     def get(self) -> RawConnection:
         """Return the connection.
 
-        Raises `DatabaseUnavailableError` if there is none a second after its loss.
+        Raises `DatabaseUnavailableError` if it has been down for more than a second.
         """
         raw = self._raw
         if raw is not None:
@@ -373,7 +373,7 @@ class Reconnector:
         )
 
     def discard(self, raw: RawConnection, reason: str) -> None:
-        """Give up a connection, and start to connect again."""
+        """Discard a connection and start reconnecting."""
         with self._lock:
             if self._raw is not raw:
                 return
@@ -415,7 +415,7 @@ class Reconnector:
         self._connected.set()
 
     def _reconnect(self) -> None:
-        """Connect until it works."""
+        """Retry until connected."""
         delay_s = MIN_RETRY_DELAY_S
         while not self._closed.is_set():
             try:

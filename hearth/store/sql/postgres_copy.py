@@ -1,4 +1,4 @@
-"""Copies metadata between PostgreSQL and SQLite: backups and restored data are SQLite files."""
+"""Copies metadata between PostgreSQL and SQLite: backups and restored data is SQLite files."""
 
 import sqlite3
 from collections.abc import Callable, Iterator, Sequence
@@ -18,20 +18,19 @@ _BATCH_SIZE = 1_000
 """Rows that are copied at a time."""
 
 _ROW_BYTES = 200
-"""Size of a row, for a look at the free space now and then."""
+"""Estimated row size, for periodic free-space checks."""
 
 
 class PostgresSnapshot:
-    """The data as they were when `begin` was called, until `close`."""
+    """A consistent view of the data from `begin` until `close`."""
 
     def __init__(self, parameters: dict[str, Any]) -> None:
         self._raw = connect(parameters)
         self._raw.allow_long_statements(True)
 
     def begin(self) -> None:
-        """Fix the moment. Nobody may write meanwhile."""
         self._raw.execute("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY")
-        # PostgreSQL fixes the moment with the first read.
+        # PostgreSQL takes its snapshot on the first read.
         self._raw.execute("SELECT 1 FROM users LIMIT 1")
 
     def copy(
@@ -52,11 +51,10 @@ class PostgresSnapshot:
             copy.execute("COMMIT")
 
     def close(self) -> None:
-        """End the transaction."""
         self._raw.close()
 
     def rows(self, table: str, columns: list[str]) -> Iterator[list[tuple[Any, ...]]]:
-        """Yield all rows of a table, some at a time."""
+        """Yield all rows of a table in batches."""
         with self._raw.cursor("copy") as cursor:
             cursor.execute(_select(table, columns))
             while rows := cursor.fetchmany(_BATCH_SIZE):
@@ -111,7 +109,7 @@ def list_tables(copy: sqlite3.Connection) -> list[tuple[str, list[str]]]:
 
 
 def replace_nul(value: Any) -> Any:
-    """Return text without the character NUL, which PostgreSQL cannot store."""
+    """Replace NUL characters, which PostgreSQL cannot store."""
     return value.replace("\0", "\ufffd") if isinstance(value, str) else value
 
 

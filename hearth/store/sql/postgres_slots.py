@@ -1,7 +1,7 @@
-"""The rows in PostgreSQL that say which node of a cluster owns which slot, and which nodes vote.
+"""Cluster state in PostgreSQL: which node holds each slot, and which nodes vote.
 
-`core/cluster/leases.py` tells when a node may change them. The owner opens its metadata with
-`FencingToken`: see `docs/decisions/0049-nodes.md`. Backups leave these rows out.
+`core/cluster/leases.py` decides when a node may change it. The leader opens its metadata with a
+`FencingToken`, so a deposed leader cannot write. Backups exclude these rows.
 """
 
 import asyncio
@@ -32,14 +32,14 @@ _HAS_TIME = (
     " AND attname = 'taken_at'"
 )
 _ADD_TIME = "ALTER TABLE hearth_places ADD COLUMN taken_at BIGINT"
-"""This waits for everybody who reads the table, such as `pg_dump`, and the owner then waits too."""
+"""Waits for every reader of the table, such as `pg_dump`, and blocks the leader while it does."""
 
 _LOCK = 0x4865_6172_7468_0002
 """The advisory lock of a node that creates the tables."""
 
 
 class PostgresSlotStore:
-    """The port `Places`.
+    """Implements the `SlotStore` port.
 
     Each method is one transaction, and can raise `DatabaseUnavailableError`.
     """
@@ -77,7 +77,7 @@ class PostgresSlotStore:
         return places
 
     async def begin(self, first: NodeAddress) -> None:
-        """Let the running node at `first` vote if there are no voters yet."""
+        """Make the running node at `first` a voter if there are none yet."""
 
         def write(connection: SqlConnection) -> None:
             connection.one(f"SELECT pg_advisory_xact_lock({_LOCK})")
@@ -131,7 +131,7 @@ class PostgresSlotStore:
         return await self._database.write(take)
 
     async def release(self, slot: int, epoch: int) -> None:
-        """Free a slot after the last write of its owner."""
+        """Release a slot after its holder's last write."""
         await self._database.write(
             lambda connection: connection.execute(
                 "UPDATE hearth_places SET holder = 0 WHERE slot = ? AND epoch = ?", (slot, epoch)
@@ -149,7 +149,7 @@ class PostgresSlotStore:
         return await self._database.write(change)
 
     async def taken_at(self, slot: int) -> int:
-        """Return when a slot got its present owner, in Unix seconds by the database's clock."""
+        """Return when a slot was last taken, in Unix seconds by the database's clock."""
 
         def read(connection: SqlConnection) -> int:
             row = connection.one("SELECT taken_at FROM hearth_places WHERE slot = ?", (slot,))
@@ -168,7 +168,7 @@ class PostgresSlotStore:
         return await self._database.read(read)
 
     async def shared(self, first: bytes) -> bytes:
-        """Return what the nodes share. If that is nothing yet, it is `first` from now on."""
+        """Return the cluster's shared state, initializing it to `first` if it is empty."""
 
         def read(connection: SqlConnection) -> bytes:
             connection.one(f"SELECT pg_advisory_xact_lock({_LOCK})")
@@ -180,13 +180,13 @@ class PostgresSlotStore:
         return await self._database.write(read)
 
     async def share(self, sealed: bytes) -> None:
-        """Replace what the nodes share."""
+        """Replace the cluster's shared state."""
         await self._database.write(
             lambda connection: connection.execute("UPDATE hearth_shared SET sealed = ?", (sealed,))
         )
 
     async def read_note(self, name: str) -> bytes:
-        """Return what an owner has noted for all nodes, or nothing."""
+        """Return a note that a leader wrote for all nodes, if any."""
 
         def read(connection: SqlConnection) -> bytes:
             row = connection.one("SELECT content FROM hearth_notes WHERE name = ?", (name,))
@@ -195,7 +195,7 @@ class PostgresSlotStore:
         return await self._database.read(read)
 
     async def write_note(self, name: str, content: bytes, fence: FencingToken) -> None:
-        """Replace a note, unless another node is the owner now."""
+        """Replace a note, unless another node has become the leader."""
 
         def write(connection: SqlConnection) -> None:
             if not connection.one(f"SELECT 1 WHERE {fence.condition}"):
@@ -219,7 +219,7 @@ class PostgresSlotStore:
         return await self._database.read(read)
 
     async def newer_migrations(self, known: Set[str]) -> list[str]:
-        """Return the names of the changes that a newer version has made to the metadata."""
+        """Return the names of migrations applied by a newer version."""
 
         def read(connection: SqlConnection) -> list[str]:
             exists = connection.one("SELECT 1 WHERE to_regclass('_sqlite_migrations') IS NOT NULL")

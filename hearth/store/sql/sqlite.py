@@ -1,4 +1,4 @@
-"""The SQL engine SQLite, version 3.38 or later."""
+"""The SQLite engine (version 3.38 or later)."""
 
 import os
 import sqlite3
@@ -22,7 +22,7 @@ from hearth.store.sql.database import Database, Row, SqlConnection, Value
 from hearth.store.sql.sqlite_tools import sqlite_tools
 
 _READONLY_CACHE_KIB = 256
-"""Page cache of a connection in a worker. Each write of the owner empties it anyway."""
+"""Page cache per worker connection. Every write by the leader invalidates it anyway."""
 
 _BUSY_TIMEOUT_MS = 10_000
 """Maximum wait for another process, such as an operator's shell or a backup program."""
@@ -80,24 +80,21 @@ class SqliteConnection:
         self._raw.set_progress_handler(work, 300)
 
     def execute(self, sql: str, parameters: Sequence[Value] = ()) -> None:
-        """Run a statement that returns no rows."""
         self._raw.execute(sql, parameters)
 
     def one(self, sql: str, parameters: Sequence[Value] = ()) -> Row | None:
-        """Return the first row."""
         return self._raw.execute(sql, parameters).fetchone()
 
     def all(self, sql: str, parameters: Sequence[Value] = ()) -> list[Row]:
-        """Return all rows of a short answer, which may contain bytes."""
         return self._raw.execute(sql, parameters).fetchall()
 
     def bulk(
         self, columns: Sequence[str], source: str, parameters: Sequence[Value] = ()
     ) -> list[list[Any]]:
-        """Return the rows of SELECT `columns` `source`, fetched in one step as one JSON text.
+        """Return the rows of SELECT `columns` `source`, fetched as a single JSON string.
 
-        sqlite3 releases the interpreter lock for every row. Beside a busy event loop, 2,000 rows
-        took 22 s that way. As one text, 50,000 rows take 0.07 s.
+        sqlite3 releases the GIL for every row. Next to a busy event loop, 2,000 rows took 22 s that
+        way. As one string, 50,000 rows take 0.07 s.
         """
         names = ", ".join(f"c{i}" for i in range(len(columns)))
         inner = ", ".join(f"{column} AS c{i}" for i, column in enumerate(columns))
@@ -108,32 +105,26 @@ class SqliteConnection:
         return _decode_rows(row[0])
 
     def in_condition(self, column: str, values: Iterable[int]) -> tuple[str, Value]:
-        """Return the condition that `column` is one of `values`, and its parameter."""
         # The statement stays the same for any number of values, so SQLite can keep it prepared.
         parameter = msgspec.json.encode(list(values)).decode()
         return f"{column} IN (SELECT value FROM json_each(?))", parameter  # noqa: S608
 
     def table(self, **columns: Sequence[int]) -> tuple[str, list[Value]]:
-        """Return a subquery with these columns of equal length, and its parameters."""
         chosen = (f"json_extract(value, '$[{i}]') AS {name}" for i, name in enumerate(columns))
         rows = msgspec.json.encode([*zip(*columns.values(), strict=True)]).decode()
         # Without a limit, SQLite would parse the JSON again for each row that is joined to it.
         return f"(SELECT {', '.join(chosen)} FROM json_each(?) LIMIT -1)", [rows]  # noqa: S608
 
     def non_ascii(self, column: str) -> str:
-        """Return the condition that a text has characters outside ASCII."""
         return f"length(CAST({column} AS BLOB)) > length({column})"
 
     def to_hex(self, column: str) -> str:
-        """Return the expression for a column of bytes as hexadecimal text."""
         return f"hex({column})"
 
     def begin(self, write: bool) -> None:
-        """Open a transaction. One that only reads sees a single state of the data."""
         self._raw.execute("BEGIN IMMEDIATE" if write else "BEGIN")
 
     def commit(self) -> None:
-        """Make the transaction durable and end it."""
         self._raw.execute("COMMIT")
 
     def was_committed(self, n: int) -> bool:
@@ -141,7 +132,6 @@ class SqliteConnection:
         raise NotImplementedError
 
     def rollback(self) -> None:
-        """Undo the transaction, if one is open."""
         # A full disk has already ended it.
         if self._raw.in_transaction:
             self._raw.execute("ROLLBACK")
@@ -155,14 +145,13 @@ class SqliteConnection:
         self._raw.execute(f"PRAGMA foreign_keys = {int(on)}")
 
     def check_foreign_keys(self) -> list[str]:
-        """Return a sentence for each row that refers to a missing row."""
         return [
             f"Row {rowid} of table {table} names a row of {parent} that does not exist."
             for table, rowid, parent, _ in self._raw.execute("PRAGMA foreign_key_check")
         ]
 
     def check_integrity(self) -> list[str]:
-        """Return a sentence for each damaged table, or for damage outside of all tables."""
+        """Return a message for each damaged table, or for damage outside of all tables."""
         if (file_fault := self._integrity("")) is None:
             return []
         names = sqlite_tools(self._raw).table_names()
@@ -227,7 +216,6 @@ class SqliteConnection:
             raise StorageOpenError(f"A long read keeps old pages of {path} in use.")
 
     def close(self) -> None:
-        """Close the connection. No transaction may be open."""
         self._raw.close()
 
 
@@ -243,7 +231,7 @@ class SqliteEngine:
     def __init__(self, path: Path | None, readers: int = 2, *, readonly: bool = False) -> None:
         self._path = path
         self._readonly = readonly
-        # Connections to the same memory lock whole tables and never wait, so tests use only one.
+        # Shared in-memory connections lock whole tables and never wait, so tests use only one.
         self.readers = readers if path else 0
 
     def connect(self, write: bool) -> SqliteConnection:
@@ -261,7 +249,7 @@ class SqliteEngine:
             cached_statements=256,
         )
         pragmas = [f"busy_timeout = {_BUSY_TIMEOUT_MS}", "foreign_keys = ON", "secure_delete = ON"]
-        # WAL lets readers work beside the writer. FULL puts a commit on the disk before it returns.
+        # WAL lets readers run alongside the writer. FULL makes each commit durable.
         pragmas += ["journal_mode = WAL", "synchronous = FULL"] if write else ["query_only = ON"]
         if self._readonly:
             pragmas.append(f"cache_size = -{_READONLY_CACHE_KIB}")
@@ -274,12 +262,10 @@ class SqliteEngine:
         return SqliteConnection(raw)
 
     def open_snapshot(self) -> "SqliteSnapshot":
-        """Return a copy of the data that can begin at any moment."""
         assert self._path is not None, "data in memory have no copy"
         return SqliteSnapshot(self._path)
 
     def translate_error(self, error: Exception) -> Exception:
-        """Return an error of the ports for an error of SQLite, else `error`."""
         code: int | None = getattr(error, "sqlite_errorcode", None)
         if code is None:
             return error
@@ -288,7 +274,7 @@ class SqliteEngine:
         folder = Path() if self._path is None else self._path.parent
         if code in _DISK_FULL_CODES:
             return disk_full_error(folder)
-        # The low byte is the kind of the error: a file may be read-only for several reasons.
+        # The low byte is the primary result code: a file can be read-only for several reasons.
         if code & 0xFF == sqlite3.SQLITE_READONLY:
             return StorageFullError(f"{self._path} cannot be written: {error}.", "disk read-only")
         if code & 0xFF in (sqlite3.SQLITE_NOTADB, sqlite3.SQLITE_CORRUPT):
@@ -301,7 +287,7 @@ class SqliteEngine:
 
 
 async def compact_sqlite(database: Database, reserve_bytes: int, *fts_tables: str) -> None:
-    """Run `SqliteConnection.compact`. Reads go on meanwhile, and writes wait."""
+    """Run `SqliteConnection.compact`. Reads continue, and writes wait."""
     cancelled = threading.Event()
 
     def compact(connection: SqlConnection) -> None:
@@ -315,7 +301,7 @@ async def compact_sqlite(database: Database, reserve_bytes: int, *fts_tables: st
 
 
 class SqliteSnapshot:
-    """The data as they were when `begin` was called, until `close`."""
+    """A consistent view of the data from `begin` until `close`."""
 
     def __init__(self, path: Path) -> None:
         self._raw = sqlite3.connect(
@@ -326,7 +312,6 @@ class SqliteSnapshot:
         )
 
     def begin(self) -> None:
-        """Fix the moment. Nobody may write meanwhile."""
         self._raw.execute("BEGIN")
         # SQLite begins its transaction with the first read.
         self._raw.execute("SELECT count(*) FROM sqlite_master").fetchone()
@@ -346,13 +331,12 @@ class SqliteSnapshot:
             copy.close()
 
     def rows(self, table: str, columns: list[str]) -> Iterator[list[tuple[Any, ...]]]:
-        """Yield all rows of a table, some at a time."""
+        """Yield all rows of a table in batches."""
         cursor = self._raw.execute(f"SELECT {', '.join(columns)} FROM {table}")  # noqa: S608
         while rows := cursor.fetchmany(_BACKUP_PAGES):
             yield rows
 
     def close(self) -> None:
-        """End the transaction."""
         self._raw.close()
 
 

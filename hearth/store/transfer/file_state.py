@@ -1,9 +1,9 @@
-"""The state of a move of files while the server runs, in `bucket/` of the data directory.
+"""The state of a live file transfer, kept in `bucket/` of the data directory.
 
-    prepared.json   `hearth files copy` has filled the other place; the server does not use it yet
-    moving.json     the server has started with the other place, and both places count
+    prepared.json   `hearth files copy` has filled the target; the server does not use it yet
+    moving.json     the server has started with the target, and uses both backends
 
-`place.json` names the new place only after the last file has arrived there.
+`place.json` names the new backend only after the last file has arrived there.
 """
 
 import errno
@@ -26,45 +26,45 @@ _LOCK_FILE = "files.lock"
 
 
 class FileTransfer(Struct, frozen=True):
-    """Two places of files: `disk`, or a name such as `s3://bucket/prefix`."""
+    """The source and target backends: `disk`, or a location such as `s3://bucket/prefix`."""
 
     source: str
     target: str
 
     def other(self, backend: str) -> str | None:
-        """Return the second place of the move, or None if `backend` is none of the two."""
+        """Return the transfer's other backend, or None if `backend` is neither."""
         return {self.source: self.target, self.target: self.source}.get(backend)
 
 
 def prepare_transfer(data: Path, transfer: FileTransfer) -> None:
-    """Allow the server to start with the target of a move."""
+    """Allow the server to start with the transfer's target."""
     (data / _PREPARED_FILE).parent.mkdir(mode=0o700, exist_ok=True)
     write_durably(data / _PREPARED_FILE, msgspec.json.encode(transfer))
 
 
 def get_prepared_transfer(data: Path) -> FileTransfer | None:
-    """Return the move that the server may begin, if there is one."""
+    """Return the transfer that the server may begin, if any."""
     return _read(data / _PREPARED_FILE)
 
 
 def begin_transfer(data: Path) -> None:
-    """Remember that the prepared target gets files which the source may lack."""
+    """Record that the target now receives files that the source may lack."""
     (data / _PREPARED_FILE).replace(data / _ACTIVE_FILE)
     fsync_dir((data / _ACTIVE_FILE).parent)
 
 
 def get_active_transfer(data: Path) -> FileTransfer | None:
-    """Return the move that has begun and is not finished, if there is one."""
+    """Return the transfer in progress, if any."""
     return _read(data / _ACTIVE_FILE)
 
 
 def is_transferring(data: Path) -> bool:
-    """Return whether a move has begun and is not finished."""
+    """Return whether a transfer is in progress."""
     return (data / _ACTIVE_FILE).exists()
 
 
 def end_transfer(data: Path) -> None:
-    """Forget any move. The caller has written down the place that has all files."""
+    """Clear the transfer state. The caller must have recorded which backend has all files."""
     for name in (_PREPARED_FILE, _ACTIVE_FILE):
         with suppress(FileNotFoundError):
             (data / name).unlink()
@@ -83,9 +83,9 @@ def _read(path: Path) -> FileTransfer | None:
 
 
 def lock_backend(data: Path, backend: str) -> int:
-    """Keep a move away from `backend` from finishing. Close the returned descriptor to allow it.
+    """Block transfers away from `backend` from finishing until the descriptor is closed.
 
-    Each place has one byte of a lock file. The system frees it when this process ends.
+    Each backend maps to one byte of a lock file, which the OS releases on exit.
     """
     descriptor = os.open(data / _LOCK_FILE, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
     fcntl.lockf(descriptor, fcntl.LOCK_SH, 1, _lock_offset(backend))
@@ -93,7 +93,7 @@ def lock_backend(data: Path, backend: str) -> int:
 
 
 def is_backend_in_use(data: Path, backend: str) -> bool:
-    """Return whether another process uses a place. This process must not use any."""
+    """Return whether another process uses a backend. This process must not be using any."""
     descriptor = os.open(data / _LOCK_FILE, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
     try:
         return not _try_lock(descriptor, _lock_offset(backend))
@@ -102,10 +102,7 @@ def is_backend_in_use(data: Path, backend: str) -> bool:
 
 
 def try_lock_copy(descriptor: int) -> bool:
-    """Return whether this process is the only one that copies.
-
-    `lock_backend` gave the descriptor.
-    """
+    """Try to become the only copying process. The descriptor comes from `lock_backend`."""
     return _try_lock(descriptor, 0)
 
 

@@ -1,7 +1,7 @@
-"""Copies all files of a server from its disk to a bucket or back, and compares both sides.
+"""Copies a server's files between disk and bucket, and verifies them.
 
-A copy can be interrupted and continued, and the server can run meanwhile. `copied.json` in the data
-directory remembers which of the 256 folders are complete.
+The copy is resumable and can run while the server is up. `copied.json` in the data directory
+records which of the 256 prefixes are complete.
 """
 
 import asyncio
@@ -27,17 +27,16 @@ from hearth.store.retry import Retrier
 STATE_FILE = "copied.json"
 
 CONCURRENCY = 4
-"""Files that are copied at the same time."""
 
 MAX_ATTEMPTS = 3
-"""How often a file is copied that does not match its hash at the target."""
+"""Attempts for a file whose copy fails verification."""
 
 
 class TransferEndpoint(Protocol):
-    """One of the two places, with files by the hexadecimal hash that names them."""
+    """The source or target of a copy. Files are named by their hex hash."""
 
     async def sizes(self, folder: str) -> dict[str, int]:
-        """Return the size of each file of a folder such as `ab`."""
+        """Return the size of each file under a prefix such as `ab`."""
         ...
 
     def read(self, name: str, size: int) -> AsyncIterator[bytes]:
@@ -50,7 +49,7 @@ class TransferEndpoint(Protocol):
 
 
 class DiskEndpoint:
-    """Files in `path`, which a server may be using. Only writing needs the folder alone."""
+    """Files in `path`, which a server may be using. Only writing needs exclusive access."""
 
     def __init__(self, path: Path, store: DiskBlobStore | None = None) -> None:
         self._path = path
@@ -110,7 +109,7 @@ class S3Endpoint:
 
 
 class FileCopyResult(Struct):
-    """The result of a copy. `damaged` files do not match their names at the source."""
+    """The result of a copy. `damaged` files fail their checksum at the source."""
 
     files: int = 0
     bytes: int = 0
@@ -119,14 +118,14 @@ class FileCopyResult(Struct):
 
 
 class FileCopyState(Struct):
-    """The contents of `copied.json`: folders whose files were all compared at the place `to`."""
+    """Contents of `copied.json`: the prefixes fully verified on the backend `to`."""
 
     to: str
     folders: set[str] = set()
 
 
 class ChecksumMismatchError(Exception):
-    """A file does not match its name."""
+    """A file does not match its hash."""
 
 
 async def copy_files(
@@ -141,12 +140,12 @@ async def copy_files(
     """Copy what the target lacks, and read every copy back to compare it with its hash.
 
     `to` names the target. `on_progress` is called after each folder with the number of folders.
-    Raises `StorageFullError`, and `StorageUnavailableError` if a bucket does not answer or a copy
+    Raises `StorageFullError`, and `StorageUnavailableError` if a bucket does not respond or a copy
     is damaged.
     """
     state = _load_state(data, to)
     result = FileCopyResult()
-    # An answer of one side says nothing about the address of the other.
+    # A response from one side does not prove that the other's address is right.
     retrier, source_retrier = Retrier(enabled=retry), Retrier(enabled=retry)
     semaphore = asyncio.Semaphore(CONCURRENCY)
 
@@ -162,7 +161,7 @@ async def copy_files(
                     if await _is_intact(target, name, size):
                         break
                 else:
-                    # The source has the only sound copy, so the move must not end.
+                    # The source has the only intact copy, so the transfer must not finish.
                     state.folders.discard(name[:2])
                     _save_state(data, state)
                     text = f"The copy of file {name} in {to} is damaged. Check that backend."
@@ -176,7 +175,7 @@ async def copy_files(
             await retrier.run(partial(copy_file, name, size, target_size))
         except ChecksumMismatchError:
             result.damaged.append(name)
-        except BlobNotFoundError:  # The server has deleted the file meanwhile.
+        except BlobNotFoundError:  # The server has deleted the file in the meantime.
             return
 
     for number, folder in enumerate(HASH_PREFIXES):
@@ -199,7 +198,7 @@ async def copy_files(
 
 
 def reset_copy_state(data: Path) -> None:
-    """Let the next copy compare every file again."""
+    """Make the next copy verify every file again."""
     (data / STATE_FILE).unlink(missing_ok=True)
 
 

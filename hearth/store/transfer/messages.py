@@ -1,7 +1,7 @@
-"""Brings a new message log, and a keyspace in Cassandra, to the content of a server's log.
+"""Syncs a new message log and a Cassandra keyspace with a server's log.
 
-The new log always says what the keyspace has. So each run copies only the rows that differ, also
-after an interruption, and while the server writes.
+The new log always mirrors the keyspace, so each run copies only the rows that differ. This holds
+after an interruption and while the server is writing.
 """
 
 import hashlib
@@ -66,16 +66,18 @@ _PARTITION = (
 )
 
 STATE_TABLE = b"move"
-"""A table of the new log. It has a hash of each partition as it was read from the keyspace, which
-is empty while the partition must be read again."""
+"""A table in the new log with each partition's hash, as read from the keyspace.
+
+An empty hash means that the partition must be read again.
+"""
 
 _SENT_KEY = b"sent"
-"""A key of this table. Its value has the keys of the rows that were sent to the keyspace last."""
+"""The entry in `STATE_TABLE` that lists the rows last sent to the keyspace."""
 
 _partition = Layout(">QQ")
 
 ProgressCallback = Callable[[str, float], None]
-"""Called now and then with the work that is being done, and how much of it is complete (0 to 1)."""
+"""Called periodically with the current step and its progress from 0 to 1."""
 
 
 class LogTransferResult(Struct, frozen=True):
@@ -91,12 +93,10 @@ class TargetKeyspace:
     """An empty keyspace that gets the messages of a server."""
 
     def __init__(self, address: str, id: str, *, known: str, former: str, resume: bool) -> None:
-        """`id` is that of the new data.
+        """`id` identifies the new data.
 
-        `known` is the ID of the server's present keyspace, and
-        `former` that of a keyspace which it used before an earlier move.
-
-        `resume` says that there is a log with the content of this keyspace. Raises
+        `known` is the ID of the server's current keyspace, and `former` that of one used before an
+        earlier transfer. `resume` means that a log already mirrors this keyspace. Raises
         `StorageOpenError`.
         """
         self.id = id
@@ -111,8 +111,8 @@ class TargetKeyspace:
                 raise StorageOpenError("Both config files name the same Cassandra keyspace.")
             if owner not in ("", id, former):
                 raise StorageOpenError(
-                    f"The messages of another server are in {connection.location.name}. Name an empty"
-                    " keyspace in messages in section [storage] of the new settings."
+                    f"The messages of another server are in {connection.location.name}. Name an"
+                    " empty keyspace in messages in section [storage] of the new settings."
                 )
             # `hearth messages copy` reads this value too, and sees that it is not its own.
             mark = msgspec.json.encode({"source": f"move {id}"}).decode()
@@ -152,7 +152,7 @@ class TargetKeyspace:
         return sums.get(channel_id, 0)
 
     def complete(self, env: lmdb.Environment, tables: list[Any]) -> None:
-        """Write what the keyspace has beside messages. From then on, a server can use it."""
+        """Write the keyspace's remaining state, which makes it usable by a server."""
         connection = self.connection
         with env.begin() as txn:
             position = copy_auxiliary_tables(
@@ -167,7 +167,7 @@ class TargetKeyspace:
 
 
 class LogTransfer:
-    """The copy in `path` of the log in `source`, and of what `target` has."""
+    """Copies the log in `source` to `path`, and to the keyspace `target`."""
 
     def __init__(
         self,
@@ -203,7 +203,7 @@ class LogTransfer:
             self._target.connection.close()
 
     def sync(self) -> None:
-        """Copy the messages that differ. The server may write meanwhile.
+        """Copy the messages that differ. The server may write in the meantime.
 
         Raises `StorageFullError`, and `StorageUnavailableError` if the keyspace cannot be reached.
         """
@@ -211,9 +211,9 @@ class LogTransfer:
         self._verify()
 
     def complete(self) -> LogTransferResult:
-        """Copy all rows that differ, and compare both sides. Nobody writes meanwhile.
+        """Copy all differing rows and verify both sides. Writes must be stopped.
 
-        Raises `StorageOpenError` if they differ, and the errors of `sync`.
+        Raises `StorageOpenError` on a mismatch, and the same errors as `sync`.
         """
         expected: ChannelChecksums = {}
         self._copy(range(len(LOCAL_TABLES)), expected)
@@ -317,7 +317,7 @@ class LogTransfer:
             self._target.write(changes)
 
     def _resend(self) -> None:
-        """Send the last rows of an interrupted run, because nobody knows whether they arrived."""
+        """Resend the last rows of an interrupted run, which may not have arrived."""
         if self._target is None:
             return
         with self._env.begin() as txn:
@@ -389,7 +389,7 @@ class LogTransfer:
 
 
 def drop_transfer_state(path: Path) -> None:
-    """Remove the table that only the move needed."""
+    """Remove the table that only the transfer needed."""
     # Some systems allow little address space, and this change needs only a few pages.
     map_size_bytes = (path / "data.mdb").stat().st_size + (64 << 20)
     with open_replica(path, map_size_bytes, sync=True) as env, env.begin(write=True) as txn:
@@ -434,7 +434,7 @@ def _open_table(env: lmdb.Environment, name: bytes) -> Any:
 
 
 def _iter_rows(txn: Any, table: Any, after: bytes) -> Iterator[tuple[bytes, bytes]]:
-    """Return the rows of a table behind a key."""
+    """Iterate over a table's rows after a key."""
     if table is None:
         return iter(())
     cursor = txn.cursor(table)

@@ -25,7 +25,7 @@ _MODULUS = 1 << 256
 
 
 class TableChecksum(Struct, frozen=True):
-    """The number of rows in a table, and a hash of them that does not depend on their order."""
+    """A table's row count and order-independent hash."""
 
     rows: int
     hash: str
@@ -35,10 +35,10 @@ TableChecksums = dict[str, TableChecksum]
 
 
 def claim_target(new: Path, address: str, known: str, former: str) -> None:
-    """Claim a database for the new metadata, so that no other server uses it meanwhile.
+    """Claim the target database, so that no other server uses it during the transfer.
 
-    `known` is the ID of the database that the server uses now, and `former` that of one which it
-    used before an earlier move. Raises `StorageOpenError`.
+    `known` is the ID of the server's current database, and `former` that of one used before an
+    earlier transfer. Raises `StorageOpenError`.
     """
     id_file = new / POSTGRES_ID_FILE
     if not id_file.exists():
@@ -59,7 +59,7 @@ class DatabaseLock:
         self._pid = self._connection.one("SELECT pg_backend_pid()")
 
     def require_held(self) -> None:
-        """Raise `StorageOpenError` if another server could use the database meanwhile."""
+        """Raise `StorageOpenError` if the lock was lost."""
         if self._connection.one("SELECT pg_backend_pid()") != self._pid:
             raise StorageOpenError(
                 "Another Hearth has used the database, or the connection was lost. Nothing"
@@ -67,11 +67,11 @@ class DatabaseLock:
             )
 
     def clear_cluster_state(self) -> None:
-        """Forget what the nodes of a cluster share: it names the places of messages and files."""
+        """Clear the cluster's shared state, which names the message and file backends."""
         self._connection.execute("DROP TABLE IF EXISTS hearth_shared, hearth_voters")
 
     def close(self) -> None:
-        """Give the database back."""
+        """Release the database."""
         self._connection.close()
 
 
@@ -82,10 +82,10 @@ def copy_metadata(
     target_url: str | None,
     checkpoint: Callable[[int], None],
 ) -> tuple[TableChecksums, TableChecksums]:
-    """Copy all metadata, and return what both sides have. Nobody writes to them meanwhile.
+    """Copy all metadata and return the verified checksums. Writes must be stopped.
 
-    `source_url` and `target_url` are the addresses of the databases; None means SQLite. Raises
-    `StorageOpenError`, `StorageFullError`, `DatabaseUnavailableError`.
+    A URL of None means SQLite. Raises `StorageOpenError`, `StorageFullError` or
+    `DatabaseUnavailableError`.
     """
     stage = new / METADATA_FILE
     stage.unlink(missing_ok=True)
@@ -113,7 +113,7 @@ def copy_metadata(
 
 
 def _raise_translated(engine: "SqliteEngine | PostgresEngine", error: Exception) -> NoReturn:
-    """Raise an error of the ports if `engine` knows one for `error`, else `error`."""
+    """Raise `error` as translated by `engine`."""
     if (translated := engine.translate_error(error)) is error:
         raise error
     raise translated from error
@@ -124,7 +124,7 @@ def _read_id(path: Path) -> str:
 
 
 def _get_database_id(address: str) -> str:
-    """Return the ID of the data directory that a database belongs to, or an empty text."""
+    """Return the ID of the data directory that a database belongs to, or an empty string."""
     with closing(
         import_postgres()(address, "", new=False, readonly=True).connect(False)
     ) as connection:
@@ -138,14 +138,14 @@ def _target_engine(address: str, id: str) -> "PostgresEngine":
 
 
 def _readonly_engine(folder: Path, address: str | None) -> "SqliteEngine | PostgresEngine":
-    """Return the engine with the metadata of a folder, for reading only."""
+    """Return the engine with the metadata of a folder, read-only."""
     if address is None:
         return SqliteEngine(folder / METADATA_FILE, readonly=True)
     return import_postgres()(address, "", new=False, readonly=True)
 
 
 def _require_current(engine: "SqliteEngine | PostgresEngine") -> None:
-    """Raise `StorageOpenError` if another version of Hearth has written these metadata."""
+    """Raise `StorageOpenError` if another version of Hearth has written this metadata."""
     with closing(engine.connect(write=False)) as connection:
         text = "SELECT name FROM _sqlite_migrations WHERE migration_set = 'hearth'"
         applied = {name for (name,) in connection.all(text)}
@@ -182,7 +182,7 @@ def _checksum_tables(
 
 
 def _normalize(value: Any) -> Any:
-    """Return a value in the form that both engines have. PostgreSQL stores no character NUL."""
+    """Normalize a value across engines. PostgreSQL cannot store NUL characters."""
     if isinstance(value, str):
         return value.replace("\0", "\ufffd")
     return value

@@ -1,9 +1,9 @@
 """The state of `hearth move` in a data directory: what it has prepared, and how it switches.
 
-    move.part/new       the new stores, until they are complete and compared
+    move.part/new       the new stores, until they are complete and verified
     move.part/ready     exists while the new stores replace the old ones
     before-move         the old stores, as they were
-    moved.json          the settings before and after the last move
+    moved.json          the settings before and after the last transfer
 
 Until `ready` exists, the server can start as before.
 """
@@ -42,21 +42,21 @@ _ID_FILES = POSTGRES_ID_FILE, CASSANDRA_ID_FILE, "bucket"
 
 
 class StorageLayout(Struct, frozen=True):
-    """Where a server keeps its data: `disk`, or an address without names and passwords."""
+    """Where a server keeps its data: `disk`, or a URL without credentials."""
 
     metadata: str
     messages: str
     files: str
 
     def diff(self, other: "StorageLayout") -> list[str]:
-        """Return the parts that have another place there."""
+        """Return the stores whose backends differ."""
         return [name for name in STORE_FILES if getattr(self, name) != getattr(other, name)]
 
 
 class TransferPlan(Struct, frozen=True):
-    """A move between two settings files. `at` is the day when it was finished.
+    """A transfer between two config files. `at` is the day it finished.
 
-    `data` is the option `--data` of the command, or empty.
+    `data` is the command's `--data` option, or empty.
     """
 
     before: StorageLayout
@@ -67,7 +67,7 @@ class TransferPlan(Struct, frozen=True):
     at: str = ""
 
     def command(self, *, back: bool = False) -> str:
-        """Return the command for this move, or for the way back."""
+        """Return the command for this transfer, or for its reverse."""
         earlier, later = (self.later, self.earlier) if back else (self.earlier, self.later)
         config = f" --config {quote(earlier)}" if earlier else ""
         data = f" --data {quote(self.data)}" if self.data else ""
@@ -75,7 +75,7 @@ class TransferPlan(Struct, frozen=True):
 
 
 class BackendSettings(Protocol):
-    """The settings that name places: the section [storage]."""
+    """The backend settings in [storage]."""
 
     @property
     def metadata(self) -> str | None: ...
@@ -88,7 +88,7 @@ class BackendSettings(Protocol):
 
 
 def get_storage_layout(storage: BackendSettings) -> StorageLayout:
-    """Return the places that the settings name."""
+    """Return the configured backends."""
     files, endpoint = storage.files, storage.s3_endpoint
     if files != "disk" and endpoint is not None:
         files = f"{files} on {endpoint}"
@@ -96,10 +96,10 @@ def get_storage_layout(storage: BackendSettings) -> StorageLayout:
 
 
 def _normalize_url(address: str | None) -> str:
-    """Return an address in one form, without the name and the password."""
+    """Normalize a URL and strip its credentials."""
     if address is None:
         return "disk"
-    # `urlsplit` refuses lists of IPv6 hosts, and ends a password at `#` or `?`.
+    # `urlsplit` rejects lists of IPv6 hosts, and ends a password at `#` or `?`.
     scheme, _, rest = address.partition("://")
     rest, _, query = re.sub(r"^[^/]*@", "", rest).partition("?")
     netloc, slash, name = rest.partition("/")
@@ -111,7 +111,7 @@ def _normalize_url(address: str | None) -> str:
 
 
 def require_no_transfer(data: Path, current: StorageLayout) -> None:
-    """Raise `StorageOpenError` if a move keeps a server with the places `current` from starting."""
+    """Raise `StorageOpenError` if a transfer forbids starting with the layout `current`."""
     if (data / TRANSFER_DIR / _READY_MARKER).exists():
         plan = _read_plan(data / TRANSFER_DIR / _PLAN_FILE)
         raise StorageOpenError(
@@ -135,13 +135,13 @@ def clear_file_transfer(data: Path) -> None:
 
 
 def save_plan(data: Path, plan: TransferPlan) -> None:
-    """Note a move. If an unfinished one has other places, drop what was prepared for these."""
+    """Save a plan. Discard the staged data of an unfinished one with different backends."""
     work_dir = data / TRANSFER_DIR
     (work_dir / "new").mkdir(mode=0o700, parents=True, exist_ok=True)
     if (work_dir / _PLAN_FILE).exists():
         known, moving = _read_plan(work_dir / _PLAN_FILE), plan.before.diff(plan.after)
         for kind in {*known.before.diff(plan.before), *known.after.diff(plan.after)}:
-            # Another address can lead to the same place, which has our ID already.
+            # A different URL can lead to the same backend, which already has our ID.
             keeps_id = kind in moving and getattr(plan.after, kind) != "disk"
             for name in STORE_FILES[kind]:
                 if not (keeps_id and name in _ID_FILES):
@@ -160,20 +160,20 @@ def _delete(path: Path) -> None:
 
 
 def is_switching(data: Path) -> bool:
-    """Return whether a move was interrupted while it switched."""
+    """Return whether a transfer was interrupted during the switch."""
     return (data / TRANSFER_DIR / _READY_MARKER).exists()
 
 
 def switch_stores(data: Path, at: str) -> TransferPlan:
-    """Let the new stores replace the old ones, or complete an interrupted switch.
+    """Replace the old stores with the new ones, or complete an interrupted switch.
 
-    All stores are closed, and nobody can open them meanwhile.
+    All stores must be closed and locked.
     """
     work_dir, before = data / TRANSFER_DIR, data / PRE_TRANSFER_DIR
     plan = msgspec.structs.replace(_read_plan(work_dir / _PLAN_FILE), at=at)
     new = work_dir / "new"
     if not (work_dir / _READY_MARKER).exists():
-        shutil.rmtree(before, ignore_errors=True)  # Of an earlier move.
+        shutil.rmtree(before, ignore_errors=True)  # From an earlier transfer.
         for path in (*new.iterdir(), new):
             descriptor = os.open(path, os.O_RDONLY)
             os.fsync(descriptor)
@@ -195,7 +195,7 @@ def switch_stores(data: Path, at: str) -> TransferPlan:
         path.rename(data / path.name)
     write_durably(data / _RESULT_FILE, msgspec.json.encode(plan))
     done = before / TRANSFER_DIR
-    work_dir.rename(done)  # At once: the next move must not find half of these files.
+    work_dir.rename(done)  # Atomically: the next transfer must not find half of these files.
     fsync_dir(data)
     shutil.rmtree(done)
     return plan

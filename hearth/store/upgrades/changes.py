@@ -1,4 +1,4 @@
-"""Finds what was written between two backups, and writes the messages among it to a file."""
+"""Diffs two backups and exports the messages written between them."""
 
 import shutil
 import sqlite3
@@ -51,7 +51,7 @@ _SUBJECTS = {
     "interactions": "interactions",
     "ephemeral_messages": "ephemeral messages",
 }
-"""The tables that people miss rows of, with their names for the operator."""
+"""The tables whose rows users would miss, with their display names."""
 
 Rows = Iterator[tuple[bytes, bytes]]
 
@@ -81,7 +81,7 @@ def find_changes(
     with _open_rows(earlier, b"marks") as before, _open_rows(later, b"marks") as after:
         kinds = Counter(each[0] for each in _diff_rows(before, after))
         found.append(ChangeCount("reactions", **kinds))
-    # The changes of the migrations themselves are nothing that anybody wrote.
+    # Changes made by the migrations themselves are not user data.
     shutil.copyfile(earlier / METADATA_FILE, scratch)
     with closing(SqliteEngine(scratch).connect(write=True)) as connection:
         migrate(

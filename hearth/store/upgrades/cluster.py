@@ -1,6 +1,6 @@
-"""The part of a rollback that concerns the other nodes of a cluster.
+"""Coordinates a rollback with the other nodes of a cluster.
 
-Only the node that migrated the data has the snapshot. A note in the database names it.
+Only the node that migrated the data has the snapshot. A note in the database identifies it.
 """
 
 import time
@@ -33,7 +33,7 @@ It is empty if the last migration had no snapshot.
 """
 
 _DISCONNECT_TIMEOUT_S = 3.0
-"""Time for the connections of a stopped node to end."""
+"""How long to wait for a stopped node's connections to close."""
 
 _OTHER_NODES_SQL = (
     "SELECT 1 FROM pg_stat_activity WHERE datname = current_database()"
@@ -61,15 +61,15 @@ class Sealer(Protocol):
 
 
 class ClusterRollback:
-    """The cluster of a node that does not run. All methods can raise `StorageOpenError`."""
+    """A stopped node's view of its cluster. All methods can raise `StorageOpenError`."""
 
     def __init__(self, metadata: StoredMetadata, key: Sealer) -> None:
         self._metadata, self._data, self._key = metadata, metadata.data, key
 
     def require_snapshot(self) -> None:
-        """Refuse unless this node has the snapshot of the last migration.
+        """Raise unless this node has the snapshot of the last migration.
 
-        A node can have another one, if it was killed before its migration.
+        A node that was killed before migrating may have a different snapshot.
         """
         holder = decode_holder(
             self._select_value("hearth_notes", f"content FROM {{}} WHERE name = '{SNAPSHOT_NOTE}'")
@@ -87,7 +87,7 @@ class ClusterRollback:
             )
 
     def require_stopped(self, since: int | None = None) -> int:
-        """Refuse if a node runs, or became the owner after the epoch `since`. Return the epoch."""
+        """Raise if a node is running or became leader after epoch `since`. Return the epoch."""
         deadline = time.monotonic() + _DISCONNECT_TIMEOUT_S
         with self._metadata.connect() as connection:
             while (

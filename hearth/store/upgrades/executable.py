@@ -1,10 +1,10 @@
-"""Replaces the executable of Hearth, and keeps the one before it for a rollback.
+"""Replaces the Hearth executable, and keeps the previous one for a rollback.
 
-    FILE.new             the next program, until it has passed all tests
-    FILE.previous        the program that the last upgrade has replaced
+    FILE.new             the candidate, until it has passed all checks
+    FILE.previous        the executable that the last upgrade replaced
     FILE.previous.json   its version, and the data that it can open
 
-They lie beside the executable, not in the data directory: root runs this program, and the server's
+They are next to the executable, not in the data directory: root runs this file, and the server's
 user must not be able to choose it.
 """
 
@@ -25,7 +25,7 @@ from hearth.store.upgrades.metadata import Schema, known_schema
 
 
 class PreviousVersion(Struct, frozen=True):
-    """A program that was replaced: its version, its migrations, and the hashes of both files."""
+    """A replaced executable: its version, its migrations, and the hashes of both files."""
 
     version: str
     schema: Schema
@@ -44,7 +44,7 @@ class Executable:
 
     @contextmanager
     def lock(self) -> Generator[None]:
-        """Keep other upgrades and rollbacks away during the block. Raises `StorageOpenError`."""
+        """Lock out other upgrades and rollbacks. Raises `StorageOpenError`."""
         folder = self.path.parent
         if not os.access(folder, os.W_OK):
             raise StorageOpenError(
@@ -64,7 +64,7 @@ class Executable:
 
     @contextmanager
     def stage(self, file: Path) -> Generator[Path]:
-        """Return a copy of `file`, which nobody can exchange between its test and its use."""
+        """Return a private copy of `file`, so that it cannot be swapped between check and use."""
         self._candidate_path.unlink(missing_ok=True)
         try:
             FileCopier(self.path.parent).copy(file, self._candidate_path)
@@ -73,14 +73,14 @@ class Executable:
             self._candidate_path.unlink(missing_ok=True)
 
     def copy_permissions(self) -> None:
-        """Give the candidate the owner and the rights of the program, so that it can be run."""
+        """Give the candidate the executable's owner and mode, so that it can run."""
         found = self.path.stat()
         with suppress(PermissionError):
             os.chown(self._candidate_path, found.st_uid, found.st_gid)
         self._candidate_path.chmod(S_IMODE(found.st_mode))
 
     def replace(self) -> bool:
-        """Keep the program, and give the candidate its name. Return False if both are equal."""
+        """Install the candidate and keep the old executable. Return False if they are equal."""
         old, new = digest_file(self.path).sha256, digest_file(self._candidate_path).sha256
         if old == new:
             return False
@@ -100,7 +100,7 @@ class Executable:
         return True
 
     def previous(self) -> PreviousVersion | None:
-        """Return the program that this one has replaced, if it is still there and undamaged."""
+        """Return the previous executable, if it still exists and is intact."""
         with suppress(OSError, msgspec.DecodeError):
             info = msgspec.json.decode(self._info_path.read_bytes(), type=PreviousVersion)
             found = digest_file(self.previous_path).sha256, digest_file(self.path).sha256
@@ -109,7 +109,7 @@ class Executable:
         return None
 
     def roll_back(self) -> None:
-        """Give the previous program its name again."""
+        """Restore the previous executable."""
         self.previous_path.replace(self.path)
         fsync_dir(self.path.parent)
         self._info_path.unlink()

@@ -1,4 +1,4 @@
-"""Reads and replaces messages in Cassandra, by way of their copy in the data directory."""
+"""Reads and replaces messages in Cassandra through their local copy."""
 
 from collections.abc import Generator
 from contextlib import closing, contextmanager
@@ -31,10 +31,10 @@ class StoredKeyspace:
         self._data, self._address, self._map_size_bytes = data, address, map_size_bytes
 
     def catch_up(self, metadata: StoredMetadata, lease: int | None) -> None:
-        """Give the copy all messages. An earlier owner can add none afterwards.
+        """Sync the local copy and fence off any earlier leader.
 
-        `lease` is the newest epoch of a cluster. The claim comes first: if another server still
-        runs, it must keep its messages.
+        `lease` is the cluster's latest epoch. The claim comes first: a server that is still running
+        must keep its messages.
         """
         with metadata.connect(claim=True):
             connect_keyspace(
@@ -47,7 +47,7 @@ class StoredKeyspace:
             ).close()
 
     def id(self) -> str:
-        """Return the ID that ties the keyspace to data directories, or an empty text."""
+        """Return the ID that ties the keyspace to data directories, or an empty string."""
         return self._read_state().get("id", "")
 
     def has_nodes(self) -> bool:
@@ -55,16 +55,16 @@ class StoredKeyspace:
         return "lease" in self._read_state()
 
     def release(self) -> None:
-        """Keep all servers out, also those of earlier versions, until `refill` is done."""
+        """Lock out all servers, including older versions, until `refill` is done."""
         with self._connect() as connection:
             from hearth.store.cassandra.transfer import release_keyspace
 
             release_keyspace(connection)
 
     def refill(self, id: str) -> None:
-        """Replace all messages by those of the copy, under a new ID. This can be repeated.
+        """Replace all messages with the local copy, under a new ID. Idempotent.
 
-        Because of the new ID, no other copy of the replaced messages counts any more.
+        The new ID invalidates all other copies of the replaced messages.
         """
         state = self._read_state()
         if state.get("id") == id and "filling" not in state:
@@ -109,7 +109,7 @@ class StoredKeyspace:
 def get_keyspace(data: Path, address: str | None, map_size_bytes: int) -> StoredKeyspace | None:
     """Return the keyspace of a data directory, or None if its messages are on the disk alone.
 
-    `address` is the setting `messages`. Raises `StorageOpenError` if it is missing.
+    `address` is the `messages` setting. Raises `StorageOpenError` if it is missing.
     """
     if not read_keyspace_id(data):
         return None

@@ -1,4 +1,4 @@
-"""Reads and replaces metadata of any version without migrating them, in SQLite or PostgreSQL."""
+"""Reads and replaces SQLite or PostgreSQL metadata of any version without migrating it."""
 
 import sqlite3
 from collections.abc import Callable, Generator
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from hearth.store.sql.postgres_claim import FencingToken
 
 Schema = frozenset[str]
-"""The names of the migrations that metadata have, or that a version knows."""
+"""The names of the migrations applied to a database, or known to a version."""
 
 
 def known_schema() -> Schema:
@@ -34,7 +34,7 @@ def known_schema() -> Schema:
 
 @contextmanager
 def open_immutable(path: Path) -> Generator[sqlite3.Connection]:
-    """Open an SQLite file that nothing changes. No files appear beside it."""
+    """Open an SQLite file as immutable, which creates no sidecar files."""
     with closing(sqlite3.connect(f"{path.absolute().as_uri()}?immutable=1", uri=True)) as sql:
         yield sql
 
@@ -45,7 +45,7 @@ def table_names(sql: sqlite3.Connection) -> list[str]:
 
 
 class StoredMetadata:
-    """The metadata of the data directory `data`. `address` is the setting `metadata`.
+    """The metadata of the data directory `data`. `address` is the `metadata` setting.
 
     `fence` is the slot that this node of a cluster owns.
     """
@@ -76,7 +76,7 @@ class StoredMetadata:
             return frozenset(name for (name,) in connection.all(text))
 
     def size(self) -> int:
-        """Return about how many bytes a copy takes."""
+        """Estimate the size of a copy in bytes."""
         if self.address is None:
             return sum(each.stat().st_size for each in (self.file, self._wal) if each.exists())
         with self.connect() as connection:
@@ -88,11 +88,9 @@ class StoredMetadata:
             return connection.one("SELECT 1 FROM users LIMIT 1") is not None
 
     def copy(self, target: Path, checkpoint: Callable[[int], None]) -> None:
-        """Write the new SQLite file `target`, and compare it with the original.
+        """Copy to the new SQLite file `target` and verify it. Raises `StorageOpenError`.
 
-        Raises `StorageOpenError`.
-
-        Damage that the original has too is no reason to refuse the copy.
+        Corruption that is also in the original does not fail the copy.
         """
         schema = self.schema()
         target.touch(0o600)
@@ -121,9 +119,9 @@ class StoredMetadata:
         later: Path,
         before_commit: Callable[[SqlConnection], None],
     ) -> None:
-        """Replace what PostgreSQL has by the SQLite file `earlier`, whole or not at all.
+        """Atomically replace the PostgreSQL data with the SQLite file `earlier`.
 
-        `schema` is that of `earlier`, and `later` is a copy of what is replaced. `before_commit`
+        `schema` belongs to `earlier`, and `later` is a copy of the replaced data. `before_commit`
         runs in the same transaction.
         """
         assert self.address is not None
@@ -134,7 +132,7 @@ class StoredMetadata:
         engine.roll_back(earlier, known, tables, before_commit)
 
     def checkpoint_wal(self) -> None:
-        """Leave the SQLite file without a write-ahead log, which would damage another file."""
+        """Checkpoint and remove the WAL, which would corrupt a replacement file."""
         self.schema()  # The last connection that closes moves the log into the file.
         if self._wal.exists():
             raise StorageOpenError(
@@ -142,7 +140,7 @@ class StoredMetadata:
             )
 
     def id(self) -> str:
-        """Return the ID of the PostgreSQL database, or an empty text for SQLite."""
+        """Return the ID of the PostgreSQL database, or an empty string for SQLite."""
         id_file = self.data / POSTGRES_ID_FILE
         return id_file.read_text().strip() if id_file.exists() else ""
 
@@ -152,7 +150,10 @@ class StoredMetadata:
 
     @contextmanager
     def connect(self, *, claim: bool = False) -> Generator[SqlConnection]:
-        """Connect. With `claim`, no other server can use the PostgreSQL database meanwhile."""
+        """Connect.
+
+        With `claim`, no other server can use the PostgreSQL database in the meantime.
+        """
         engine = (
             SqliteEngine(self.file, readonly=True)
             if self.address is None
@@ -179,7 +180,7 @@ def _select_int(connection: SqlConnection, expression: str) -> int:
 
 
 def _is_equal(source: SqlConnection, copy: Path) -> bool:
-    """Return whether a copy is sound, and each table has as many rows as the original."""
+    """Return whether a copy is intact, and each table has as many rows as the original."""
     with open_immutable(copy) as sql:
         try:
             counts = [f"count(*) FROM {name}" for name in table_names(sql)]

@@ -1,10 +1,10 @@
-"""Puts the snapshot in the place of the data, and keeps the present data beside it.
+"""Replaces the data with the pre-upgrade snapshot, and keeps a backup of the current data.
 
-`prepare` changes no store, and ends by one rename. From then on no server starts until `switch`
-and `finish` are done. Both can be repeated.
+`prepare` changes no store, and commits the rollback with a single rename. From then on, no server
+starts until `switch` and `finish` are done. Both are idempotent.
 
-Other nodes of a cluster do not see that rename. With Cassandra, the rollback is therefore decided
-one step later, when it leaves the keyspace.
+Other cluster nodes cannot see that rename, so with Cassandra the rollback commits one step later,
+when it releases the keyspace.
 """
 
 import logging
@@ -89,7 +89,7 @@ class RollbackStores(Struct, frozen=True):
 
 
 def find_interrupted(stores: RollbackStores) -> RollbackPlan | None:
-    """Return the rollback that was decided and is not finished. Drop one that was not decided."""
+    """Return a committed but unfinished rollback. Discard an uncommitted one."""
     data = stores.metadata.data
     if not (data / ROLLBACK_DIR / REPORT_FILE).exists():
         return None
@@ -144,9 +144,9 @@ def find_revertible_upgrade(stores: RollbackStores) -> UpgradeRecord:
 
 
 def prepare(stores: RollbackStores, upgrade: UpgradeRecord, reserve_bytes: int) -> RollbackPlan:
-    """Keep the present data, and decide the rollback.
+    """Back up the current data and commit to the rollback.
 
-    A failure leaves the data as they were. Raises `StorageFullError`, `StorageOpenError`, OSError.
+    A failure leaves the data unchanged. Raises `StorageFullError`, `StorageOpenError` or OSError.
     """
     metadata, keyspace, nodes = stores.metadata, stores.keyspace, stores.nodes
     epoch = None if nodes is None else nodes.require_stopped()
@@ -167,7 +167,7 @@ def prepare(stores: RollbackStores, upgrade: UpgradeRecord, reserve_bytes: int) 
 def _back_up_and_plan(
     stores: RollbackStores, upgrade: UpgradeRecord, reserve_bytes: int
 ) -> RollbackPlan:
-    """Verify the snapshot, back up the present data, and compare both."""
+    """Verify the snapshot, back up the current data, and compare both."""
     metadata, wall = stores.metadata, time.time()
     data = metadata.data
     snapshot, work_dir = data / SNAPSHOT_DIR, data / SCRATCH_DIR / "new"
@@ -188,7 +188,7 @@ def _back_up_and_plan(
         except (sqlite3.DatabaseError, lmdb.Error) as error:
             logger.warning("changes since the upgrade not found reason=%s", error)
             changes = None
-        # Files that nothing refers to do no harm, so this step needs no way back.
+        # Unreferenced files are harmless, so this step needs no undo.
         link_blobs(copier, snapshot / BLOBS_DIR, data / BLOBS_DIR)
         keyspace = upgrade.keyspace and secrets.token_hex(16)
         kept = _unused_name(data, wall)
@@ -208,9 +208,9 @@ def _back_up_and_plan(
 
 
 def _stage(metadata: StoredMetadata, copier: FileCopier) -> None:
-    """Copy the stores of the snapshot beside the present ones.
+    """Stage the snapshot's stores next to the live ones.
 
-    Raises `StorageOpenError` for damage.
+    Raises `StorageOpenError` if they are corrupt.
     """
     snapshot = metadata.data / SNAPSHOT_DIR
     try:
@@ -238,7 +238,8 @@ def _stage(metadata: StoredMetadata, copier: FileCopier) -> None:
 
 def _unused_name(data: Path, wall: float) -> str:
     while True:
-        name = f"{UPGRADES_DIR}/{ROLLED_BACK_PREFIX}{time.strftime('%Y-%m-%d-%H%M%S', time.gmtime(wall))}"
+        timestamp = time.strftime("%Y-%m-%d-%H%M%S", time.gmtime(wall))
+        name = f"{UPGRADES_DIR}/{ROLLED_BACK_PREFIX}{timestamp}"
         if not (data / name).exists():
             return name
         wall += 1
@@ -247,7 +248,7 @@ def _unused_name(data: Path, wall: float) -> str:
 def switch(stores: RollbackStores, rollback: RollbackPlan) -> None:
     """Replace the stores.
 
-    The metadata come last. Until then, earlier versions refuse the data as too new, even those
+    The metadata comes last. Until then, earlier versions reject the data as too new, even those
     that know nothing of rollbacks.
     """
     metadata, upgrade = stores.metadata, rollback.upgrade

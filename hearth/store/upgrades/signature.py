@@ -1,4 +1,4 @@
-"""Verifies signatures in the format of minisign: Ed25519, over a file or its BLAKE2b hash."""
+"""Verifies minisign signatures: Ed25519, over a file or its BLAKE2b hash."""
 
 import hashlib
 from base64 import b64decode
@@ -14,7 +14,7 @@ _KEY_BYTES, _SIGNATURE_BYTES = 42, 74
 
 
 class SignatureError(Exception):
-    """A file is not what the owner of the key has signed. The text ends a sentence."""
+    """A signature is invalid. The message is worded to complete a sentence."""
 
 
 def verify_signature(file: Path, signature: bytes, key: str) -> None:

@@ -1,4 +1,4 @@
-"""Keeps the data as they were before their last migration, so that an upgrade can be undone.
+"""Snapshots the data before a migration, so that an upgrade can be rolled back.
 
 version                       the version that opened the data last
 upgrades/snapshot             a backup from before the last migration, and `upgrade.json`
@@ -46,11 +46,10 @@ _OPT_OUT_HINT = (
 
 
 class UpgradeRecord(Struct, frozen=True):
-    """The upgrade that a snapshot was made for, at the Unix time `wall`.
+    """The upgrade that a snapshot was taken for, at Unix time `wall`.
 
-    `version` wrote the data; early versions left no note, so it can be empty. `before` and `after`
-    are the migrations of the data. `database` and `bucket` name the storage servers, if any, and
-    so does `keyspace`.
+    `version` wrote the data; it is empty for early versions. `before` and `after` list the applied
+    migrations. `database`, `bucket` and `keyspace` identify the storage servers, if any.
     """
 
     version: str
@@ -81,7 +80,7 @@ def require_no_rollback(data: Path) -> None:
 
 
 def will_migrate(metadata: StoredMetadata) -> bool:
-    """Return whether this version changes the form of existing data when it opens them."""
+    """Return whether this version will migrate the existing data on open."""
     return frozenset[str]() < metadata.schema() < known_schema()
 
 
@@ -93,9 +92,9 @@ def require_space(metadata: StoredMetadata, reserve_bytes: int) -> None:
 
 
 def take_snapshot(metadata: StoredMetadata, wall: float, reserve_bytes: int) -> None:
-    """Replace the snapshot by one of the present data, whose lock the caller holds.
+    """Replace the snapshot with one of the current data. The caller must hold the lock.
 
-    A failure leaves everything as it was. Raises `StorageFullError`, `StorageOpenError`,
+    A failure changes nothing. Raises `StorageFullError`, `StorageOpenError` or
     `StorageUnreachableError`.
     """
     data, started_at = metadata.data, time.monotonic()
@@ -141,7 +140,7 @@ def _no_space_error(error: StorageFullError) -> StorageFullError:
 
 
 def discard(data: Path, name: str) -> None:
-    """Take a folder away at once, so that nobody finds half of it. `clean_up` deletes it."""
+    """Atomically move a directory out of the way. `clean_up` deletes it."""
     if (data / name).exists():
         (data / SCRATCH_DIR).mkdir(mode=0o700, exist_ok=True)
         (data / name).rename(data / SCRATCH_DIR / Path(name).name)
@@ -161,20 +160,20 @@ def clean_up(data: Path) -> None:
 
 
 def staging_paths(data: Path) -> dict[str, Path]:
-    """Return where a rollback prepares each store: beside it, which may be on another disk."""
+    """Return where a rollback prepares each store: next to it, which may be on another disk."""
     return {
         name: Path(f"{(data / name).resolve()}.rollback") for name in (MESSAGES_FILE, "metadata.db")
     }
 
 
 def delete_derived_data(data: Path) -> None:
-    """Delete saved sessions and the search index, which know of things that a rollback undoes."""
+    """Delete saved sessions and the search index, which a rollback makes stale."""
     for path in (*data.glob("sessions*"), *data.glob("search.db*")):
         path.unlink()
 
 
 def read_data_version(data: Path) -> str:
-    """Return the version that opened the data last, or an empty text if it left no note."""
+    """Return the version that last opened the data, or an empty string if unknown."""
     try:
         return (data / VERSION_FILE).read_text("ascii", "replace").strip()
     except OSError:
@@ -182,7 +181,7 @@ def read_data_version(data: Path) -> str:
 
 
 def write_data_version(data: Path, version: str = __version__) -> None:
-    """Note which version the data belong to. A full disk must not stop a start for this."""
+    """Record the data's version. A full disk must not prevent startup."""
     with suppress(OSError):
         if read_data_version(data) != version:
             write_durably(data / VERSION_FILE, f"{version}\n".encode())

@@ -457,8 +457,8 @@ def test_doctor_tells_the_state_of_the_data(data: Path) -> None:
         ]
 
     old = content_hashes(data)
-    assert states() == [("ok", "The data are from an earlier version. The next start changes"
-                         " their form. It makes a snapshot first.")]  # fmt: skip
+    assert states() == [("ok", "The data are from an earlier version. The next start migrates"
+                         " them. It makes a snapshot first.")]  # fmt: skip
     assert content_hashes(data) == old
     good(upgrade(data))
     assert "`hearth rollback` can return" in states()[0][1]

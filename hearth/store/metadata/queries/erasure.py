@@ -1,4 +1,4 @@
-"""Copies of deleted things in SQL."""
+"""SQL for erasing leftover copies of deleted data."""
 
 from collections.abc import Callable, Collection, Sequence
 from functools import partial
@@ -48,7 +48,7 @@ _STALE = (
 
 
 class ErasureQueries(BaseQueries):
-    """Reads of copies, and redactions. Each redaction is one transaction, so it loses no change."""
+    """Finds and redacts copies. Each redaction is one transaction, so no update is lost."""
 
     async def copies_of(self, source_ids: Collection[int]) -> list[MessageCopy]:
         return await self._select_in(COPIES, "source_id", source_ids)

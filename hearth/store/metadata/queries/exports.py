@@ -1,4 +1,4 @@
-"""Exports of people's data and of guilds in SQL."""
+"""SQL for user and guild data exports."""
 
 from hearth.core.operator.exports import GuildExport, Harvest
 from hearth.store.metadata.base import BaseQueries
@@ -9,7 +9,7 @@ GUILD_EXPORTS = Table(GuildExport, "guild_exports", ["guild_id"], ids=["id"])
 
 
 class ExportQueries(BaseQueries):
-    """Reads of data exports."""
+    """Data export queries."""
 
     async def harvest(self, user_id: int) -> Harvest | None:
         return await self._one(HARVESTS, "user_id = ?", user_id)

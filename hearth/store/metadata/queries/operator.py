@@ -1,4 +1,4 @@
-"""Counts and lists for the operator, and the operator log, in SQL."""
+"""SQL for the operator's counts, lists and log."""
 
 from hearth.core.operator.maintenance import StatisticsSample, StoredSettings
 from hearth.core.operator.models import Alert, OperatorLogEntry
@@ -30,7 +30,7 @@ _TOTALS = ", ".join(
 _FILES = "FROM channels c JOIN attachments a ON a.channel_id = c.id WHERE c.guild_id = g.id"
 
 FILE_BYTES = f"(SELECT coalesce(sum(a.size), 0) {_FILES})"
-"""The size of the files of the guild `g`."""
+"""Total file size of guild `g`."""
 
 GUILD_ROW_COLUMNS = [
     "g.id",
@@ -46,7 +46,7 @@ GUILD_ROW_COLUMNS = [
 
 
 class OperatorQueries(BaseQueries):
-    """Reads for the operator."""
+    """Operator queries."""
 
     async def totals(self) -> ServerTotals:
         row = await self._database.read(lambda c: c.one(f"SELECT {_TOTALS}"))

@@ -1,4 +1,4 @@
-"""Former members and suspended accounts in SQL."""
+"""SQL for former members and suspended accounts."""
 
 from collections.abc import Iterable
 
@@ -22,7 +22,7 @@ def suspended_condition(column: str) -> str:
 
 
 class SanctionQueries(BaseQueries):
-    """Reads of sanctions."""
+    """Sanction queries."""
 
     async def list_departures(self, guild_id: int, user_ids: Iterable[int]) -> list[Departure]:
         wanted = list(user_ids)
