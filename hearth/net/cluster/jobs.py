@@ -1,6 +1,6 @@
 """The jobs that the leader hands to other nodes, as they travel over a connection.
 
-An empty answer declines the job. `Kind.FAILED` means that the node has tried it in vain.
+An empty response declines the job. `FrameKind.FAILED` means that the node tried and failed.
 """
 
 from collections.abc import Callable
@@ -47,7 +47,7 @@ class ReadPage(_Job, tag="preview"):
 
 
 class Push(_Job, tag="push"):
-    """Send a notification. The response is `Sent`."""
+    """Send a notification. The response is the delivery result."""
 
     device: Device
     notice: Notification

@@ -93,7 +93,7 @@ def _operation(operation: Json, schemas: Json) -> str:
     rate = operation["x-rate-limit"]
     chips.append(f"{rate['calls']} in {rate['seconds']:g} s")
     callers = [next(iter(each), "everybody").lower() for each in operation["security"]]
-    chips.append(" or ".join({"person": "people", "bot": "bots"}.get(c, c) for c in callers))
+    chips.append(" or ".join({"person": "users", "bot": "bots"}.get(c, c) for c in callers))
     *details, _ = [part for part in operation["description"].split("\n\n") if part]
     parts = [
         f'<h3><a href="#{name}"><b class="{method}">{method}</b> <span>{path}</span></a></h3>',
