@@ -191,23 +191,27 @@ async def _delete_account(
     await runtime.load_users([user_id])
     if runtime.user(user_id).is_deleted:
         raise ApiError(INVALID_ACCOUNT_TYPE)
-    bots = [each.bot_id for each in await runtime.metadata.owned_applications(user_id)]
+    bots = [app.bot_id for app in await runtime.metadata.owned_applications(user_id)]
     deleted = [user_id, *bots]
-    for each in deleted:
-        if await runtime.metadata.guilds_owned_by(each):
+    for account_id in deleted:
+        if await runtime.metadata.guilds_owned_by(account_id):
             raise ApiError(OWNS_GUILDS)
-    marked = [replace(await _get_account(runtime, each), disabled=DELETED) for each in deleted]
+    marked = [
+        replace(await _get_account(runtime, account_id), disabled=DELETED) for account_id in deleted
+    ]
     revoked: list[Entity] = [Credential(user_id=user_id, password_hash="")]
     revoked += await links_created_by(runtime, user_id)
-    tokens = [token for each in deleted for token in await runtime.metadata.user_tokens(each)]
+    tokens = [
+        token for account_id in deleted for token in await runtime.metadata.user_tokens(account_id)
+    ]
     async with lock_operators(runtime, user_id, keep_one=keep_one):
-        for each in deleted:
-            await _revoke_paused(runtime, each, all_invites=by_operator)
+        for account_id in deleted:
+            await _revoke_paused(runtime, account_id, all_invites=by_operator)
         await runtime.commit(
             aggregate, [], [*revoked, *tokens], [], [*marked, *revocation_rows(runtime, tokens)]
         )
-    for each in bots:  # Under the bot's lock, so that a concurrent write cannot revive its data.
-        await dispatch(runtime, OPERATIONS["forget_user"], SYSTEM, {"user_id": each})
+    for bot_id in bots:  # Under the bot's lock, so that a concurrent write cannot revive its data.
+        await dispatch(runtime, OPERATIONS["forget_user"], SYSTEM, {"user_id": bot_id})
     await _remove_memberships(runtime, user_id)
     await _anonymize(runtime, aggregate, user_id)
 
@@ -245,14 +249,14 @@ async def _remove_memberships(runtime: Runtime, user_id: int) -> None:
     for guild_id in await runtime.metadata.user_guild_ids(user_id):
         with suppress(ApiError):  # Removed in the meantime.
             await dispatch(runtime, OPERATIONS["leave_guild"], principal, {"guild_id": guild_id})
-    for each in await runtime.metadata.list_integrations(user_id):
-        params = {"guild_id": each.guild_id, "integration_id": each.application_id}
+    for integration in await runtime.metadata.list_integrations(user_id):
+        params = {"guild_id": integration.guild_id, "integration_id": integration.application_id}
         with suppress(ApiError):
             await dispatch(runtime, OPERATIONS["delete_guild_integration"], SYSTEM, params)
-    for each in await runtime.metadata.open_dms(user_id):
+    for dm in await runtime.metadata.open_dms(user_id):
         with suppress(ApiError):
             await dispatch(
-                runtime, OPERATIONS["delete_channel"], principal, {"channel_id": each.channel.id}
+                runtime, OPERATIONS["delete_channel"], principal, {"channel_id": dm.channel.id}
             )
 
 

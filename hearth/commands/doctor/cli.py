@@ -147,7 +147,7 @@ def database(config: Path | None, data: str | None, as_json: bool) -> None:
 @click.option("--config", type=click.Path(path_type=Path), help="Config file (TOML).")
 @click.option("--data", help="Data directory of this node. Default: ./data.")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON, for scripts.")
-def look_at_cluster(config: Path | None, data: str | None, as_json: bool) -> None:
+def cluster_command(config: Path | None, data: str | None, as_json: bool) -> None:
     """Check the cluster that this machine belongs to. Exits with 1 if something is wrong."""
     from hearth.commands.doctor.cluster import check_cluster
 
@@ -161,7 +161,7 @@ def look_at_cluster(config: Path | None, data: str | None, as_json: bool) -> Non
 @click.option("--config", type=click.Path(path_type=Path), help="Config file (TOML).")
 @click.option("--data", help="Data directory of the server. Default: ./data.")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON, for scripts.")
-def look_at_messages(config: Path | None, data: str | None, as_json: bool) -> None:
+def messages_command(config: Path | None, data: str | None, as_json: bool) -> None:
     """Check the Cassandra keyspace of the server. Exits with 1 if something is wrong."""
     from hearth.commands.doctor.cassandra import check_messages
     from hearth.store.messages.backend import read_keyspace_id
@@ -238,7 +238,7 @@ def sso(config: Path | None, data: str | None, as_json: bool) -> None:
 @click.option("--config", type=click.Path(path_type=Path), help="Config file (TOML).")
 @click.option("--data", help="Data directory of the server. Default: ./data.")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON, for scripts.")
-def look_at_files(config: Path | None, data: str | None, as_json: bool) -> None:
+def files_command(config: Path | None, data: str | None, as_json: bool) -> None:
     """Check the bucket that has the files. Exits with 1 if something is wrong."""
     # Only this command needs these modules.
     import logging

@@ -39,7 +39,7 @@ _LOCK = 0x4865_6172_7468_0002
 
 
 class PostgresSlotStore:
-    """Implements the `SlotStore` port.
+    """Implements the `Places` port.
 
     Each method is one transaction, and can raise `DatabaseUnavailableError`.
     """
