@@ -20,9 +20,9 @@ _ALL_SECTIONS = {**SECTIONS, "sso.ID": SsoConfig}
 _LINK = re.compile(r"\[([^\]]+)\]\(([^)#]+)[^)]*\)")
 
 _INTRODUCTION = """\
-# Configure
+# Configuration
 
-Hearth runs without any settings. To change one, write it to a file in [TOML](https://toml.io/):
+All settings are optional. To change one, put it in a [TOML](https://toml.io/) config file:
 
 ```toml
 [http]
@@ -37,7 +37,7 @@ its default. Hearth reads this file once at startup, so restart it after a chang
 
 Settings come from five sources. Later ones win:
 
-1. the defaults, and the choice of the [setup page](#setup)
+1. the defaults, and your choices on the [setup page](#setup)
 2. the [console](../operate/console.md#settings), for common settings at runtime
 3. the file named by `--config`
 4. environment variables: `HEARTH_SECTION_KEY`, for example `HEARTH_HTTP_LISTEN`

@@ -167,7 +167,7 @@ class TlsConfig(Struct, frozen=True, kw_only=True):
     issuer: Literal["auto", "acme", "own"] = "auto"
     """The source of the certificate for `names`. `acme` is the certificate authority (CA) at
     `acme_directory`, and using it accepts its terms of service. `own` is this server's local CA,
-    for [home networks](../install/https.md#a-home-network). `auto` means `own` if all names are
+    for [home networks](../install/https.md#home-network). `auto` means `own` if all names are
     private, and otherwise `acme`.
     """
 
@@ -208,7 +208,7 @@ class TlsConfig(Struct, frozen=True, kw_only=True):
 
 
 class SetupConfig(Struct, frozen=True, kw_only=True):
-    """The [setup page](../install/index.md#the-first-start) of a new server.
+    """The [setup page](../install/setup.md) of a new server.
 
     Hearth offers the page if the data directory is new, and no setting says how users reach the
     server. The page stores its choice in `tls/setup.toml` of the data directory. Your own settings
@@ -236,7 +236,7 @@ class SetupConfig(Struct, frozen=True, kw_only=True):
 
 
 class MetricsConfig(Struct, frozen=True, kw_only=True):
-    """Access to the [metrics](../operate/index.md#metrics) at `/metrics`."""
+    """Access to the [metrics](../operate/monitoring.md#prometheus-metrics) at `/metrics`."""
 
     token: Secret | None = None
     """A client that sends `Authorization: Bearer TOKEN` can read `/metrics` from anywhere. If it is
@@ -306,19 +306,19 @@ class StorageConfig(Struct, frozen=True, kw_only=True):
 
     metadata: PostgresUrl | None = None
     """The PostgreSQL database (version 15 or later) for accounts, communities, roles and settings.
-    Without it, they are in a file of the data directory. See [Use PostgreSQL](../operate/index.md)
+    Without it, they are in a file of the data directory. See [PostgreSQL](../scale/postgresql.md)
     before you change this on a server with data."""
 
     messages: CassandraUrl | None = None
     """The keyspace of a Cassandra cluster (version 5 or later) that keeps all messages. The data
     directory then has a copy of them. Without this setting, they are in the data directory alone.
-    See [Use Cassandra](../operate/index.md#use-cassandra) before you change this on a server with
+    See [Cassandra](../scale/cassandra.md) before you change this on a server with
     data."""
 
     counters: ValkeyUrl | None = None
     """The servers of Valkey or Redis (version 7 or later) that keep failed logins, upload quotas
     and similar counters. Without them, a restart or a failover resets these counters. See
-    [Use Valkey](../operate/index.md#use-valkey).
+    [Valkey](../scale/valkey.md).
     """
 
     map_size_bytes: Annotated[
@@ -345,7 +345,7 @@ class StorageConfig(Struct, frozen=True, kw_only=True):
 
     files: FileBackend = "disk"
     """Where images and files are stored. `disk` means `blobs/` in the data directory. An S3
-    [bucket](../operate/index.md#files-in-a-bucket) needs the settings below. Use `hearth files
+    [bucket](../scale/object-storage.md) needs the settings below. Use `hearth files
     copy` to transfer existing files.
     """
 
@@ -496,7 +496,7 @@ class VoiceConfig(Struct, frozen=True, kw_only=True):
 
     guests_check: Boolean = True
     """Whether users without an account can
-    [test their connection](../install/index.md#does-voice-get-through) on the page `/voice-check`.
+    [test their connection](../install/voice.md#test-the-connection) on the page `/voice-check`.
     The page shows the addresses that calls use. Set `false` if these must stay unknown, for example
     behind another company's proxy.
     """
@@ -513,19 +513,19 @@ class VoiceConfig(Struct, frozen=True, kw_only=True):
     only. Without this setting, Hearth asks no STUN server. With `p2p`, browsers ask it too."""
 
     turn: tuple[TurnUrl, ...] = ()
-    """[TURN relays](../install/voice.md#relays) for browsers that can reach this server by neither
-    UDP nor TCP. Needs `turn_secret`."""
+    """[TURN relays](../install/voice.md#turn-relays) for browsers that can reach this server by
+    neither UDP nor TCP. Needs `turn_secret`."""
 
     turn_secret: Secret | None = None
     """The secret that this server shares with the relays (`static-auth-secret` of coturn). Hearth
     derives a name and a password from it for each client, which are valid for one day."""
 
     p2p: Boolean = False
-    """Whether a call of two users can go [directly](../use/index.md#calls-of-two) from browser to
-    browser. Both users must turn it on in their settings, because each then learns the other's
-    network address. To find their public addresses, the browsers ask the servers in `stun` and
-    `turn`. Without such a server, two users behind different routers rarely connect directly, and
-    talk through Hearth instead.
+    """Whether a call of two users can go [directly](../use/calls.md#peer-to-peer-calls) from
+    browser to browser. Both users must turn it on in their settings, because each then learns the
+    other's network address. To find their public addresses, the browsers ask the servers in `stun`
+    and `turn`. Without such a server, two users behind different routers rarely connect directly,
+    and talk through Hearth instead.
     """
 
     viewer_kbps: Kbps = 0
@@ -542,14 +542,14 @@ class VoiceConfig(Struct, frozen=True, kw_only=True):
     """
 
     processes: Annotated[int, Meta(ge=0, le=64, description="a number from 0 to 64")] = 0
-    """Number of [separate processes](../install/voice.md#processes) for media. 0 means that the
-    server's own process carries it. With 1, a problem in voice cannot stop text. More are for
+    """Number of [separate processes](../scale/workers.md#voice-processes) for media. 0 means that
+    the server's own process carries it. With 1, a problem in voice cannot stop text. More are for
     servers with more calls than one CPU core can carry. Each process needs a UDP port, counted up
     from that of `udp`: with `processes = 2` and port 8080, open UDP 8080 and 8081."""
 
 
 class PushConfig(Struct, frozen=True, kw_only=True):
-    """[Notifications](../operate/notifications.md#push-services) on devices with no open client."""
+    """[Notifications](../operate/push.md) on devices with no open client."""
 
     contact: ContactAddress | None = None
     """Your email address, which push services get with each notification. They write to it if this
@@ -586,7 +586,7 @@ class OutboundConfig(Struct, frozen=True, kw_only=True):
 
 
 class PreviewsConfig(Struct, frozen=True, kw_only=True):
-    """[Link previews](../operate/index.md#link-previews) that Hearth adds to messages."""
+    """[Link previews](../operate/link-previews.md) that Hearth adds to messages."""
 
     enabled: Boolean = True
     """Whether messages with links get a preview: title, description and image of the page. For
@@ -599,7 +599,8 @@ class PreviewsConfig(Struct, frozen=True, kw_only=True):
 
 
 class GifsConfig(Struct, frozen=True, kw_only=True):
-    """[GIF search](../operate/index.md#gif-search). Favorites and recent GIFs work without it."""
+    """[GIF search](../operate/link-previews.md#gif-search). Favorites and recent GIFs work without
+    it."""
 
     provider: Literal["klipy", "giphy"] = "klipy"
     """The service that issued `api_key`."""
@@ -643,7 +644,7 @@ class ImportsConfig(Struct, frozen=True, kw_only=True):
 
     discord_client_id: ClientId | None = None
     """The client ID of your application at Discord. With it and its secret, users can
-    [log in with Discord](../operate/import.md#authors-and-their-claims) to claim their messages.
+    [log in with Discord](../operate/import.md#set-up-discord-login) to claim their messages.
     """
 
     discord_client_secret: ClientSecret | None = None
@@ -674,7 +675,7 @@ class ImportsConfig(Struct, frozen=True, kw_only=True):
 
 
 class EmailConfig(Struct, frozen=True, kw_only=True):
-    """[Email](../operate/accounts.md#e-mail): digests, password resets and warnings.
+    """[Email](../operate/email.md): digests, password resets and warnings.
 
     Hearth sends no email until `server` and `sender` are set. `hearth doctor mail ADDRESS` sends a
     test email and says what is wrong.
@@ -737,7 +738,7 @@ class UpdatesConfig(Struct, frozen=True, kw_only=True):
 
 
 class ClusterConfig(Struct, frozen=True, kw_only=True):
-    """[Several machines](../scale/cluster.md#several-machines) that serve one Hearth.
+    """[Several machines](../scale/cluster.md) that serve one Hearth.
 
     If `address` is set, this machine is a node of a cluster. All nodes serve users, and one of
     them, the leader, makes all changes. If it fails, another one takes over within seconds. All

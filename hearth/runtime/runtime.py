@@ -372,7 +372,7 @@ class Runtime:
             for attachment in attachments
         )
 
-    # Writes. docs/architecture.md compares these methods.
+    # Writes. docs/develop/architecture.md compares these methods.
 
     async def commit(
         self,

@@ -74,4 +74,4 @@ def test_the_index_of_decisions_is_complete() -> None:
 
 def test_links_are_recognized() -> None:
     assert "docs/install/index.md" in links(ROOT / "README.md")
-    assert "not-supported-yet" in anchors(ROOT / "README.md")
+    assert "connect-a-bot" in anchors(ROOT / "README.md")

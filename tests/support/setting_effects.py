@@ -212,5 +212,5 @@ def inert_section() -> str:
     return (
         "## Inert settings\n\nHearth accepts these settings so that existing programs work, but "
         "they have no effect, and the\nweb client does not offer them. The same holds when an "
-        "object is created.\n\n| operation | settings | reason |\n|---|---|---|\n"
+        "object is created.\n\n| Operation | Settings | Reason |\n|---|---|---|\n"
     ) + "".join("| `{}` | {} | {} |\n".format(*row) for row in sorted([*rows, *INERT_PARTS]))

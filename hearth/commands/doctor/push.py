@@ -69,6 +69,6 @@ def check_devices(user: str, devices: list[dict[str, Any]]) -> list[Finding]:
         if device["result"] == "gone":
             remedy = "Turn notifications on again on this device. Hearth has forgotten it."
         elif device["result"] == "refused":
-            remedy = "See docs/operate/notifications.md. The log of the server has the details."
+            remedy = "See docs/operate/push.md. The log of the server has the details."
         findings.append(Finding("device", "trouble", f"{name}: {device['reason']}", remedy))
     return findings

@@ -97,7 +97,7 @@ def check_certificate(config: Config, now_s: float) -> list[Finding]:
                 "warning" if local else "trouble",
                 "There is no HTTPS. Browsers need it for microphones and notifications, except on"
                 " localhost, and bots need it for voice.",
-                "Set a certificate in [tls], or use a proxy with HTTPS. See docs/install/index.md.",
+                "Set a certificate in [tls], or use a proxy with HTTPS. See docs/install/https.md.",
             )
         ]
     try:

@@ -1,4 +1,4 @@
-"""File names and JSON of an exported guild. `docs/operate/export.md` describes the format."""
+"""File names and JSON of an exported guild. See `docs/reference/export-format.md`."""
 
 from typing import Any, cast
 

@@ -1,4 +1,4 @@
-"""Reads a guild export from another Hearth. `docs/operate/export.md` describes the format."""
+"""Reads a guild export from another Hearth. See `docs/reference/export-format.md`."""
 
 import asyncio
 from collections.abc import AsyncIterator, Iterator

@@ -1,4 +1,4 @@
-"""The bots in README.md run unchanged, in processes of their own, and answer."""
+"""The bots in the README and the bot guide run unchanged and respond."""
 
 import asyncio
 import re
@@ -15,9 +15,9 @@ from tests.support.paths import ROOT
 JS = ROOT / "tests" / "conformance" / "js"
 
 
-def example(language: str, guild_env: PyGuildEnv) -> str:
-    """Return the example in README.md with this server's address and a new bot's token."""
-    text = (ROOT / "README.md").read_text()
+def example(page: str, language: str, guild_env: PyGuildEnv) -> str:
+    """Return a page's example with this server's address and a new bot's token."""
+    text = (ROOT / page).read_text()
     blocks = re.findall(rf"```{language}\n(.*?)```", text, re.DOTALL)
     (code,) = [block for block in blocks if "TOKEN" in block]
     address = guild_env.server.url.removeprefix("http://")
@@ -56,7 +56,7 @@ async def answer(guild_env: PyGuildEnv, asked: str) -> str:
 
 async def test_the_discord_py_example_answers(guild_env: PyGuildEnv, tmp_path: Path) -> None:
     bot = tmp_path / "bot.py"
-    bot.write_text(example("python", guild_env))
+    bot.write_text(example("README.md", "python", guild_env))
     await guild_env.bob.connect()
     async with running(sys.executable, bot, cwd=tmp_path):
         assert await answer(guild_env, "!ping") == "pong"
@@ -68,7 +68,7 @@ async def test_the_discord_js_example_answers(guild_env: PyGuildEnv, tmp_path: P
         pytest.skip("discord.js is not installed")
     (tmp_path / "node_modules").symlink_to(JS / "node_modules")
     bot = tmp_path / "bot.mjs"
-    bot.write_text(example("js", guild_env))
+    bot.write_text(example("docs/bots/index.md", "js", guild_env))
     node = Path(wheel.__file__).parent / "bin" / "node"
     await guild_env.bob.connect()
     async with running(node, bot, cwd=tmp_path):

@@ -237,7 +237,7 @@ async def test_bots_stay_in_their_call_after_a_new_log_in(workers: Room) -> None
     await asyncio.sleep(OFFLINE_DELAY_S + 1)
     await wait_for_audio(room, node, bot, client, ear, "killed")
     assert len(room.voice_channel(bot).members) == 2
-    # The recipe of docs/install/voice.md.
+    # The recipe of docs/bots/voice.md.
     await asyncio.wait_for(client.disconnect(force=True), 1)
     client = await room.voice_channel(bot).connect(timeout=CONNECT_S)
     await wait_for_audio(room, node, bot, client, AudioRecorder(client), "again")

@@ -1,4 +1,4 @@
-"""A live cluster backup is restored to a new cluster, by the steps of `docs/scale/cluster.md`."""
+"""Restores a cluster backup by following `docs/scale/cluster-operations.md`."""
 
 import asyncio
 from contextlib import ExitStack

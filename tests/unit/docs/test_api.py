@@ -17,36 +17,27 @@ assert MODULES
 
 DOCS = ROOT / "docs/reference/api.md"
 INTRODUCTION = """\
-# Operations
+# HTTP API
 
-This page lists every HTTP route and Gateway command. It is generated from the code.
+This generated page lists every HTTP route and Gateway command. Names, paths and fields follow
+[Discord's API reference](https://docs.discord.com/developers/reference). For the fields of
+extensions such as [login](../bots/clients.md#log-in), open `/api/docs` on your server.
 
-Names, paths and fields are those of Discord's [API
-reference](https://docs.discord.com/developers/reference). If you send a parameter that Hearth does
-not support yet, the error names it. [Log-ins](../operate/authentication.md#for-other-clients) and
-other additions have their fields in `/api/docs` of a running server.
+Hearth checks that the guild or channel exists, then rate limits, access, permissions and fields,
+in that order. Some operations also check the role hierarchy or per-field permissions. Unsupported
+parameters are rejected by name.
 
-Each request is checked in this order:
+Rate limits apply per caller and channel or guild, or per IP address without a token. Operators can
+raise them with `[limits] scale`.
 
-1. Does the guild or channel exist?
-2. Is the caller within the rate limit?
-3. Does the caller have access?
-4. Does the caller have the permission?
-5. Are all fields valid?
-
-Some operations also check the caller's highest role, or need a permission for a single field.
-
-Rate limits count per caller, and per channel or guild. Requests without a token count per address.
-The operator can raise all limits by `[limits] scale`.
-
-Without the intent `MESSAGE_CONTENT`, bots get messages of guilds without content and embeds. Their
-own messages and messages that mention them are complete. This holds for the Gateway as well.
+Without the `MESSAGE_CONTENT` intent, guild messages have no content or embeds, over HTTP or the
+Gateway, unless your bot sent them or is mentioned.
 """
 
 
 def rate(operation: Operation) -> str:
     """Return the rate limit."""
-    return f"{operation.rate.limit} in {operation.rate.per:g} s"
+    return f"{operation.rate.limit} per {operation.rate.per:g} s"
 
 
 def needs(operation: Operation) -> str:
@@ -60,12 +51,12 @@ def rows(operations: Iterable[Operation], columns: list[str]) -> str:
         "operation": lambda each: f"`{each.name}`",
         "request": lambda each: f"`{each.method} {each.path}`",
         "opcode": lambda each: str(each.op),
-        "for": describe_callers,
+        "callers": describe_callers,
         "permission": needs,
         "limit": rate,
-        "what it does": lambda each: each.summary,
+        "description": lambda each: each.summary,
     }
-    lines = [f"| {' | '.join(columns)} |", f"|{'---|' * len(columns)}"]
+    lines = [f"| {' | '.join(columns).title()} |", f"|{'---|' * len(columns)}"]
     lines += [
         f"| {' | '.join(show[name](operation) for name in columns)} |" for operation in operations
     ]
@@ -83,12 +74,12 @@ def page() -> str:
         (operation for operation in operations if operation.op is not None),
         key=lambda each: each.op or 0,
     )
-    parts = [INTRODUCTION, "## HTTP, below `/api/v10`\n"]
-    columns = ["request", "operation", "for", "permission", "limit", "what it does"]
+    parts = [INTRODUCTION, "## Routes under `/api/v10`\n"]
+    columns = ["request", "operation", "callers", "permission", "limit", "description"]
     for tag in TAGS:
         group = [operation for operation in http if find_tag(operation.path) is tag]
         parts += [f"### {tag.name}\n\n{tag.description}\n", rows(group, columns)]
-    columns = ["opcode", "operation", "for", "limit", "what it does"]
+    columns = ["opcode", "operation", "callers", "limit", "description"]
     return "\n".join([*parts, "## Gateway commands\n", rows(commands, columns)])
 
 

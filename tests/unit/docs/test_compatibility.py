@@ -30,48 +30,47 @@ CLIENTS: dict[str, list[str]] = json.loads(
 )
 
 CLASSES = {
-    "CORE": "everything that a community needs to talk",
-    "BOT": "further features for bots",
-    "COMMUNITY": "further features for large communities",
-    "NA": "features of Discord's own business, which are not planned",
+    "CORE": "essential chat features",
+    "BOT": "bot features",
+    "COMMUNITY": "features for large communities",
+    "NA": "Discord-specific services, not planned",
 }
 
 COMING: set[str] = set()
 """Operations of the class CORE that are still missing. Never add one."""
 
 INTRODUCTION = """\
-# Compatibility
+# Discord compatibility
 
-This page lists the {total} operations of Discord's API description, and says which of them work in
-Hearth. Tests prove each entry:
+This generated page shows which of the {total} operations in Discord's API specification Hearth
+supports, and how each is tested:
 
-| proof | meaning |
+| Test | Meaning |
 |---|---|
-| facts | Name, method, path, query, body fields and status match Discord's description. |
-| roles | Tests call the operation on a real server with eight roles. Each reply has exactly \
-the fields and types of Discord's description. Random valid and invalid requests cause no server \
-error. |
-| py | discord.py {py} calls the operation successfully. |
-| js | discord.js {js} calls the operation successfully. |
+| facts | The name, method, path, query, body fields and status match the specification. |
+| roles | Called on a real server with eight roles, it returns exactly the specified fields and \
+types. Fuzzing causes no server errors. |
+| py | discord.py {py} calls it successfully. |
+| js | discord.js {js} calls it successfully. |
 
 ## Differences from Discord
 
-These differences are intended:
+These differences are intentional:
 
-- `discriminator` is always `"0"`. Users have unique usernames only.
-- Deleting a message also empties its forwards and its poll result, with a `MESSAGE_UPDATE`.
-- Applications still have the field `summary`, because interactions.py needs it to log in.
-- `GET /gateway/bot` always recommends one shard. 16 shards can identify at the same time.
-- Presences in IDENTIFY and opcode 3 are never refused. The page on events says how they are read.
-- Webhooks have the further field `last_used_at` for those who manage them.
-- Applications are installed in guilds only, so commands work there and in DMs with their bot.
-- Bots turn on their privileged intents without a review, whatever their size.
-- A modal can be submitted for an hour. The components of an ephemeral message work for a day.
-- The audit log and the lists of invites and templates omit channels that the caller cannot see.
+- `discriminator` is always `"0"`, because usernames are unique.
+- Deleting a message also empties its forwards and poll result, with a `MESSAGE_UPDATE`.
+- Applications keep the `summary` field, which interactions.py needs to log in.
+- `GET /gateway/bot` always recommends one shard. Up to 16 shards can identify concurrently.
+- Invalid presences in IDENTIFY and opcode 3 are normalized instead of rejected.
+- Webhooks include `last_used_at` for their managers.
+- Applications are guild-installed only, so commands work in guilds and in DMs with the bot.
+- Privileged intents need no review.
+- Modals stay valid for an hour, and components on ephemeral messages for a day.
+- The audit log, invite lists and template lists omit channels that you can't see.
 - Without `READ_MESSAGE_HISTORY`, a session gets `MESSAGE_UPDATE` and `referenced_message` only \
 for its own messages and those that it received live.
-- Code 20024 means that registration is closed. Only people's clients can get it.
-- Parameters that Hearth does not support yet are refused with code 40006. They are listed below.
+- Code 20024 means that registration is closed. Bots never receive it.
+- [Unsupported parameters](#unsupported-parameters) are rejected with code 40006.
 
 ## Summary
 """
@@ -104,13 +103,13 @@ def answer(name: str) -> str:
     """Return the reply of an operation that Hearth does not have."""
     error = REJECTED.get(name)
     if error is None:
-        return "an empty answer"
+        return "an empty response"
     return f"{error.status}, code {error.code}"
 
 
 def summary() -> str:
     """Return the number of working operations by class."""
-    lines = ["| class | operations | work | total |", "|---|---|---|---|"]
+    lines = ["| Class | Scope | Supported | Total |", "|---|---|---|---|"]
     for kind, what in CLASSES.items():
         names = [name for name, facts in DISCORD.items() if facts["class"] == kind]
         works = sum(name in OPERATIONS for name in names)
@@ -121,7 +120,7 @@ def summary() -> str:
 def table(kind: str) -> str:
     """Return the table of a class, sorted by group."""
     names = [name for name, facts in DISCORD.items() if facts["class"] == kind]
-    lines = ["| group | operation | request | proofs, or the reply |", "|---|---|---|---|"]
+    lines = ["| Group | Operation | Request | Tests or response |", "|---|---|---|---|"]
     for name in sorted(names, key=lambda name: (DISCORD[name]["group"].lower(), name)):
         facts = DISCORD[name]
         state = ", ".join(proofs(name)) or f"no: {answer(name)}"
@@ -141,9 +140,9 @@ def page() -> str:
     if missing:
         parts.append(f"Missing operations of CORE: {', '.join(f'`{name}`' for name in missing)}.\n")
     parts += [f"## {kind}: {what}\n\n{table(kind)}" for kind, what in CLASSES.items()]
-    parts.append("## Parameters that are not supported yet\n")
+    parts.append("## Unsupported parameters\n")
     rows = Counter((row.parameter, row.why) for row in UNSUPPORTED_PARAMS)
-    lines = ["| operations | parameter | reason |", "|---|---|---|"]
+    lines = ["| Operations | Parameter | Reason |", "|---|---|---|"]
     for parameter, why in sorted(rows):
         of = [row for row in UNSUPPORTED_PARAMS if (row.parameter, row.why) == (parameter, why)]
         names = ", ".join(dict.fromkeys(f"`{row.operation}`" for row in of))
@@ -151,11 +150,11 @@ def page() -> str:
         lines.append(f"| {names} | `{parameter}`{some} | {why} |")
     parts.append("\n".join(lines) + "\n")
     parts.append(inert_section())
-    parts.append("## Operations that Discord's description does not have\n")
-    lines = ["| operation | request | reason |", "|---|---|---|"]
-    for name, why in sorted(BEYOND.items()):
+    parts.append("## Extensions to Discord's specification\n")
+    lines = ["| Operation | Request | Description |", "|---|---|---|"]
+    for name in sorted(BEYOND):
         operation = OPERATIONS[name]
-        lines.append(f"| `{name}` | `{operation.method} {operation.path}` | {why} |")
+        lines.append(f"| `{name}` | `{operation.method} {operation.path}` | {operation.summary} |")
     parts.append("\n".join(lines) + "\n")
     return "\n".join(parts)
 

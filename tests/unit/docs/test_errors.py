@@ -20,7 +20,7 @@ from hearth.core.errors import (
 from tests.support.paths import ROOT
 
 DOCS = ROOT / "docs/reference/errors.md"
-HEAD = "| code | status | text | what to do |\n|---|---|---|---|\n"
+HEAD = "| Code | Status | Message | Fix |\n| --- | --- | --- | --- |\n"
 
 
 def table() -> str:

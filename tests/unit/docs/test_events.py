@@ -13,21 +13,21 @@ from hearth.core.permissions import permission_names
 from tests.support.paths import ROOT
 
 DOCS = ROOT / "docs/reference/events.md"
-HEAD = "| event | intent | who gets it | what happened |\n|---|---|---|---|\n"
+HEAD = "| Event | Intent | Recipients | Description |\n| --- | --- | --- | --- |\n"
 
 AUDIENCES = {
     "guild": "all members",
-    "channel": "members who see the channel",
+    "channel": "members who can see the channel",
     "messages": "members with access to the channel's messages",
     "user": "the user",
-    "place": "all members, or those who see the event's channel",
+    "place": "all members, or those who can see the event's channel",
 }
 
 
 def intent_of(kind: type[Event]) -> str:
     """Return the intent that a bot needs."""
     if kind.intent == USERS_ONLY_INTENT:
-        return "people only"
+        return "users only"
     if kind.intent == NO_INTENT_REQUIRED:
         return "none"
     need = f"`{Intent(kind.intent).name}`"
@@ -44,8 +44,8 @@ def told_to(kind: type[Event]) -> str:
     if kind.needs:
         who += f" with `{'`, `'.join(permission_names(kind.needs))}`"
     if kind.small:
-        who += "; in guilds above 250 members, people get only events about "
-        who += "members that they follow" if kind.followed else "themselves"
+        who += "; in guilds above 250 members, users get only events about "
+        who += "members that they subscribe to" if kind.followed else "themselves"
     if kind.to_others:
         who += "; not a bot that the event is about"
     return who

@@ -1,4 +1,4 @@
-"""The rules that decide whether a member may use a command. docs/bots/commands.md explains them.
+"""Command permission rules. docs/moderate/manage-bots.md explains them.
 
 The web client has the same rules in `core/commands.ts`, to hide commands.
 """
