@@ -210,9 +210,7 @@ class AppealDecision(Struct, kw_only=True):
 
 
 class QueueQuery(Struct, kw_only=True):
-    """Query parameters for list_reports and list_appeals: the open or the `decided` ones, newest
-    first.
-    """
+    """Query parameters for list_reports and list_appeals, which return the newest first."""
 
     decided: bool = False
     before: Snowflake | None = None

@@ -90,9 +90,7 @@ def build_members(index: DceIndex, users: dict[int, ForeignUser]) -> list[Foreig
 def _build_channels(
     index: DceIndex, guild_id: int, losses: FileLossTracker
 ) -> list[ForeignChannel]:
-    """Return all channels and threads in the order of their creation, including those without a
-    file.
-    """
+    """Return all channels and threads in creation order, including those without a file."""
     described = {part.header.channel.id: part.header.channel for part in index.parts}
     with_first_post = {part.header.channel.id for part in index.parts if _is_post(part)}
     categories = {each.category: id for each in described.values() if (id := _category_id(each))}

@@ -98,9 +98,9 @@ class SlackHistory:
             taken: set[int] = set()
             *earlier, last = sharing
             for id in earlier:
-                own: set[int] = set()
-                yield from self._read_channel(self.timelines[id].conversation, taken, own)
-                taken |= own
+                used_ids: set[int] = set()
+                yield from self._read_channel(self.timelines[id].conversation, taken, used_ids)
+                taken |= used_ids
             yield from self._read_channel(self.timelines[last].conversation, taken, None)
 
     def messages(self, timeline_id: int, after: int) -> Iterator[MessageWithId]:
@@ -163,11 +163,11 @@ class SlackHistory:
     # Indexing
 
     def _read_channel(
-        self, conversation: SlackConversation, taken: set[int], own: set[int] | None
+        self, conversation: SlackConversation, taken: set[int], used_ids: set[int] | None
     ) -> Iterator[None]:
         """Record the days and threads of a channel.
 
-        Its IDs avoid `taken`, and are added to `own`.
+        Its IDs avoid `taken`, and are added to `used_ids`.
         """
         parents: dict[int, tuple[str, SlackExportMessage]] = {}
         threads: dict[int, SlackTimeline] = {}
@@ -177,7 +177,7 @@ class SlackHistory:
             first_id = last_id = 0
             for page in items.pages():
                 for message in page:
-                    id = self._assign_id(conversation, entry, message, taken, own)
+                    id = self._assign_id(conversation, entry, message, taken, used_ids)
                     if not id:
                         continue
                     first_id, last_id = min(first_id or id, id), max(last_id, id)
@@ -206,7 +206,7 @@ class SlackHistory:
         entry: ArchiveEntry,
         message: SlackExportMessage,
         taken: set[int],
-        own: set[int] | None,
+        used_ids: set[int] | None,
     ) -> int:
         """Return a message's ID, or 0 if it is omitted."""
         micros = parse_slack_ts(message.ts)
@@ -221,12 +221,12 @@ class SlackHistory:
             self._losses.add("slack_before_2015")
         if message.user and message.user_profile:
             self._workspace.get_user(message.user, message.user_profile)
-        for ts in (message.thread_ts, message.ts) if taken or own is not None else ():
+        for ts in (message.thread_ts, message.ts) if taken or used_ids is not None else ():
             id = self._message_id(conversation.id, ts)
             if id in taken:
                 self._spare[conversation.id, id] = self._spare_id(conversation.id, id)
-            elif id and own is not None:
-                own.add(id)
+            elif id and used_ids is not None:
+                used_ids.add(id)
         return self._message_id(conversation.id, message.ts)
 
     def _spare_id(self, channel_id: int, taken_id: int) -> int:
