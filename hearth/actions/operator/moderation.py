@@ -238,8 +238,9 @@ async def _end_sessions(scope: OperatorScope, user_id: int, session: str | None)
 
 @operation(name="end_sessions_of", commits=True)
 async def end_sessions_of(scope: SystemUserScope, body: SessionSelector) -> EndedSessionCount:
-    """End sessions of a user and close their connections, under the lock of the user's
-    aggregate.
+    """End a user's sessions and close their connections.
+
+    Runs under the lock of the user's aggregate.
     """
     runtime, user_id = scope.runtime, int(scope.params["user_id"])
     tokens = await runtime.metadata.user_tokens(user_id)

@@ -52,9 +52,7 @@ class InteractionSuccess(UserEvent):
 @event("INTERACTION_FAILURE", intent=USERS_ONLY_INTENT, to="user")
 @wire_name("InteractionFailure")
 class InteractionFailure(InteractionSuccess):
-    """The bot did not respond to the user's interaction in time, possibly because it is
-    `offline`.
-    """
+    """The bot did not respond to the user's interaction in time, or is `offline`."""
 
     offline: bool = False
 
