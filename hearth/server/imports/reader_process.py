@@ -285,6 +285,6 @@ async def _next_page(pages: AsyncIterator[list[Any]]) -> list[Any]:
 
 
 if __name__ == "__main__":
-    pass
+    from hearth.server.imports import reader_process
 
-    main()  # Pickle needs the real module name, not `__main__`.
+    reader_process.main()  # Pickle needs the real module name, not `__main__`.
