@@ -19,10 +19,12 @@ from hearth.net.gateway.hub import Hub
 from hearth.net.gateway.login_queue import LoginQueue
 from hearth.net.gateway.presences import PresenceAnnouncer
 from hearth.net.gateway.protocol import (
+    DECODE_ERROR,
     HEARTBEAT_ACK,
     HELLO,
     INVALID_SESSION,
     RECONNECT,
+    UNKNOWN_ERROR,
     CloseGateway,
     GatewayAction,
     GatewayCommand,
@@ -243,8 +245,8 @@ class GatewayConnection(WebSocketConnection):
     )
 
     NAME = "gateway"
-    DECODE_ERROR_CODE = protocol.DECODE_ERROR
-    INTERNAL_ERROR_CODE = protocol.UNKNOWN_ERROR
+    DECODE_ERROR_CODE = DECODE_ERROR
+    INTERNAL_ERROR_CODE = UNKNOWN_ERROR
 
     def __init__(
         self,
@@ -275,7 +277,7 @@ class GatewayConnection(WebSocketConnection):
         if query.get("v", "10") not in ("9", "10"):
             self.close(protocol.INVALID_VERSION)
         elif query.get("encoding", "json") != "json":
-            self.close(protocol.DECODE_ERROR)
+            self.close(DECODE_ERROR)
         elif gateway.closing or not gateway.is_accepting:
             self.request_reconnect()
 
@@ -343,7 +345,7 @@ class GatewayConnection(WebSocketConnection):
     def request_reconnect(self) -> None:
         """Ask the client to reconnect. Its session can be resumed."""
         self.send_control(RECONNECT, b"null")
-        self.close(protocol.UNKNOWN_ERROR)
+        self.close(UNKNOWN_ERROR)
 
     def abort(self) -> None:
         """Abort the connection without a close frame."""
@@ -409,7 +411,7 @@ class GatewayConnection(WebSocketConnection):
         elif isinstance(request, Resume):
             await self._resume(request)
         elif self.session is not None and not await self._run_command(self.session, request):
-            self.close(protocol.DECODE_ERROR)
+            self.close(DECODE_ERROR)
 
     async def _run_command(self, session: Session, command: GatewayCommand) -> bool:
         endpoint = self.gateway.voice_endpoint(session)

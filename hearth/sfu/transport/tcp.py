@@ -60,7 +60,7 @@ class TcpMediaConnection(asyncio.Protocol):
         while offset + 2 <= len(data):
             size = data[offset] << 8 | data[offset + 1]
             if size > MAX_DATAGRAM_BYTES:
-                self.cut()
+                self.abort()
                 return
             if offset + 2 + size > len(data):
                 break
@@ -89,9 +89,9 @@ class TcpMediaConnection(asyncio.Protocol):
         if self._address in self._server.ice.by_address:
             self._timer = asyncio.get_running_loop().call_later(AUTH_TIMEOUT_S, self._check)
         else:
-            self.cut()
+            self.abort()
 
-    def cut(self) -> None:
+    def abort(self) -> None:
         """Close the connection."""
         if self._transport is not None:
             self._transport.abort()

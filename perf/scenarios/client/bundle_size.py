@@ -70,4 +70,4 @@ def _gzip_bytes(url: str) -> int:
     with urllib.request.urlopen(request, timeout=30) as reply:
         if reply.headers["Content-Encoding"] != "gzip":
             raise BenchmarkError(f"{url} is not compressed")
-        return len(reply.decode())
+        return len(reply.read())

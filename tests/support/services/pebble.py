@@ -59,7 +59,7 @@ class Pebble:
         with opener.open(
             f"https://127.0.0.1:{self.manage_port}{path}", data, START_TIMEOUT_S
         ) as reply:
-            return reply.decode()
+            return reply.read()
 
 
 @contextlib.contextmanager

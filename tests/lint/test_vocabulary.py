@@ -1,0 +1,79 @@
+"""Python names use the project's standard terms, so that each concept has one name."""
+
+import ast
+import re
+from collections.abc import Iterator
+
+import pytest
+
+from tests.support.paths import ROOT
+
+PREFERRED_TERMS = {
+    "checkup": "doctor check",
+    "crew": "supervisor",
+    "desk": "moderation",
+    "door": "worker, listener or gateway",
+    "house": "app",
+    "seat": "participant",
+    "shelf": "cache",
+    "vault": "backup repository",
+    "world": "runtime",
+}
+PREFERRED_PREFIXES = {"MOST_": "MAX_", "LEAST_": "MIN_"}
+
+ALLOWED = {
+    ("hearth/net/cluster/leader.py", "crew"),  # A field of the cluster protocol.
+    ("tests/conformance/examples/test_hikari.py", "test_hello_world"),
+}
+
+
+def preferred_term(name: str) -> str | None:
+    """Return the term to use instead, if a name contains a nonstandard one."""
+    for prefix, preferred in PREFERRED_PREFIXES.items():
+        if name.lstrip("_").startswith(prefix):
+            return preferred
+    for word in re.findall(r"[A-Z]?[a-z]+|[A-Z]+(?![a-z])", name):
+        if preferred := PREFERRED_TERMS.get(word.lower().removesuffix("s")):
+            return preferred
+    return None
+
+
+def defined_names(source: str) -> Iterator[str]:
+    """Yield the name of every class, function, parameter, variable and attribute."""
+    for node in ast.walk(ast.parse(source)):
+        match node:
+            case ast.Name(name, ast.Store()) | ast.Attribute(_, name, ast.Store()) | ast.arg(name):
+                yield name
+            case ast.ClassDef(name) | ast.FunctionDef(name) | ast.AsyncFunctionDef(name):
+                yield name
+            case _:
+                pass
+
+
+@pytest.mark.parametrize("folder", ["hearth", "packaging", "perf", "tests"])
+def test_names_use_standard_terms(folder: str) -> None:
+    problems: list[str] = []
+    for file in sorted((ROOT / folder).rglob("*.py")):
+        if {"node_modules", ".build"} & set(file.parts):
+            continue
+        path, source = file.relative_to(ROOT).as_posix(), file.read_text("utf-8")
+        # Parsing is slow, so skip the files that cannot match.
+        text = source.lower()
+        can_match = any(word.lower() in text for word in PREFERRED_TERMS | PREFERRED_PREFIXES)
+        for name in sorted({path, *(defined_names(source) if can_match else ())}):
+            if (preferred := preferred_term(name)) and (path, name) not in ALLOWED:
+                problems.append(f"{path}: rename {name} (use {preferred})")
+    assert not problems, "\n".join(problems)
+
+
+@pytest.mark.parametrize(
+    ("source", "expected"),
+    [
+        ("class SQLShelf: pass", ["cache"]),
+        ("async def open_vault(worlds): pass", ["backup repository", "runtime"]),
+        ("self._crew = _MOST_ROWS = 1", ["supervisor", "MAX_"]),
+        ("hidden = desktop = library.world", []),
+    ],
+)
+def test_nonstandard_terms_are_found(source: str, expected: list[str]) -> None:
+    assert list(filter(None, map(preferred_term, defined_names(source)))) == expected
