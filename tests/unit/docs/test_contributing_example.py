@@ -35,7 +35,7 @@ def declared() -> Iterator[None]:
     """Declare the operation with a single function."""
 
     @operation("GET", "/guilds/{guild_id}/weather", needs=P.MANAGE_GUILD, rate=Rate(3, per=60))
-    async def get_weather(here: GuildScope, query: WeatherQuery) -> WeatherObject:
+    async def get_weather(scope: GuildScope, query: WeatherQuery) -> WeatherObject:
         """Return the weather forecast."""
         return WeatherObject(days=["fine"] * query.days)
 
